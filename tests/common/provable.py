@@ -186,6 +186,6 @@ class Silent(Slices):
         return None
 
 
-class Summing(Slices):
+class Hashing(Slices):
     def waits(self, state, packet):
-        return sum(state.DELIV) >= 0 and super().waits(state, packet)
+        return hash(state.DELIV) != -1 and super().waits(state, packet)

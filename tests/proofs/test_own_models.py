@@ -79,9 +79,9 @@ def test_nothing_is_proved_without_a_send_or_without_time(prove):
 
 
 def test_code_outside_the_subset_is_named_by_its_line(prove):
-    found = prove("Summing")
+    found = prove("Hashing")
     assert (found["verdict"], found["exit_code"]) == ("outside the subset", 150)
-    assert "sum(state.DELIV)" in Path(found["outside"]["file"]).read_text().splitlines()[found["outside"]["line"] - 1]
+    assert "hash(state.DELIV)" in Path(found["outside"]["file"]).read_text().splitlines()[found["outside"]["line"] - 1]
 
 
 def test_a_fault_of_the_lifter_is_caught_by_the_comparison(prove, monkeypatch):

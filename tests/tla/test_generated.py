@@ -42,7 +42,7 @@ def test_a_file_that_is_no_specification_gets_one_line(tmp_path, capsys, text):
 
 
 def test_a_model_outside_the_subset_is_refused_with_its_line(capsys):
-    assert run(["tlc", f"{FILE}:Summing"]) == 150 and "sum is called" in capsys.readouterr().err
+    assert run(["tlc", f"{FILE}:Hashing"]) == 150 and "hash is called" in capsys.readouterr().err
 
 
 @needs_java

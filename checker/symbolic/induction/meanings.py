@@ -12,6 +12,7 @@ from ..lifting import terms as f
 from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 from ..lifting.shapes import Entries, Fields, Fixed, Scalar, Shape, Vector, beside_keys, field_names
 from ..lifting.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, not_, or_
+from ..lifting.texts import Words
 from ..lifting.values import Maybe
 from .clocks import AMOUNT, CLOCK, OF_COPY, OF_STATE, larger, within
 
@@ -69,6 +70,7 @@ def slots(shape: Shape, path: str, text: str, takes: tuple[str, ...] = (), prese
     elif isinstance(shape, Fields):
         names = [f"{text}.{name}".removeprefix("state.") for name in field_names(shape.kind)]
         names = [f"`{text} is not None`", text] if shape.kind is Maybe else names
+        names = [f"`{text} == {word!r}`" for word in shape.kind] if isinstance(shape.kind, Words) else names
         alone = path.endswith(".entry") and sum(not _is_blank(part) for part in shape.parts) == 1
         for i, (inner, part) in enumerate(shape.named(path)):
             yield from slots(part, inner, names[i] if names else text if alone else f"{text}[{i}]", takes, present)

@@ -65,7 +65,7 @@ class Situations:
         return not len(self.where((), t.not_(formula)).situation)
 
     def values(self, terms: Sequence[Term], places: Places) -> list[Any]:
-        """An array for each term, with its value at each place. The terms have no `greatest`."""
+        """An array for each term, with its value at each place. The terms have no `greatest` and no sum."""
         done = dict(places.variables)
 
         def visit(term: Term) -> Any:
@@ -73,6 +73,10 @@ class Situations:
                 args = [visit(a) for a in term.args]
                 if term.op == "const":
                     done[term] = np.full(len(places.situation), term.data)
+                elif term.data in (t.RANK, t.NUMBERED):
+                    done[term] = np.where(np.isin(args[0], self.domains[PROCESS]), args[0], 1)
+                elif term is t.COUNT:
+                    done[term] = np.full(len(places.situation), len(self.domains[PROCESS]))
                 elif term.op in ("apply", "exists"):
                     done[term] = (self._read if term.op == "apply" else self._exists)(term.data, places.situation, args)
                 else:

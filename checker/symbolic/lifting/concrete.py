@@ -8,6 +8,7 @@ from typing import Any
 from .evaluation import Tables, World
 from .shapes import Entries, Fields, Fixed, Scalar, Shape, Vector, ahead_in, beside_keys, field_names
 from .terms import BOOL, PROCESS, Definitions, Symbol, Term
+from .texts import Words
 from .values import Maybe
 
 At = tuple[tuple[int, str], ...]
@@ -28,6 +29,7 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: At = ()) -
         for (name, part), item in zip(shape.named(path), () if value is None else (True, value), strict=False):
             tabulate(part, item, name, tables, at)
     elif isinstance(shape, Fields):
+        value = tuple(value == word for word in shape.kind[:-1]) if isinstance(shape.kind, Words) else value
         for (name, part), item in zip(shape.named(path), parts_of(value), strict=True):
             tabulate(part, item, name, tables, at)
     elif isinstance(shape, Vector):
@@ -97,6 +99,8 @@ class Reader:
             return self.read(shape.parts[1], f"{path}.value", at) if self._cell(f"{path}.test", at) else None
         if isinstance(shape, Fields):
             parts = [self.read(part, name, at, key) for name, part in shape.named(path)]
+            if isinstance(shape.kind, Words):
+                return shape.kind.chosen(parts)
             names = field_names(shape.kind)
             return shape.kind(**dict(zip(names, parts, strict=True))) if names else shape.kind(parts)
         if isinstance(shape, Vector):

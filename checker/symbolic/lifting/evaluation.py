@@ -8,7 +8,7 @@ from functools import lru_cache
 from itertools import product
 from typing import Any
 
-from .terms import BOOL, COUNT, FIRST, INT, PROCESS, RANK, TRUE, Binder, Symbol, Term, contenders, rebuilt
+from .terms import BOOL, COUNT, FIRST, INT, NUMBERED, PROCESS, RANK, TRUE, Binder, Symbol, Term, contenders, rebuilt
 
 Tables = dict[Symbol, dict[tuple[int, ...], int]]
 """The values of functions by their arguments; a missing value is 0 or False."""
@@ -17,6 +17,7 @@ OPERATORS = {
     "+": operator.add, "-": operator.sub, "*": operator.mul, "div": operator.floordiv, "mod": operator.mod,
     "max": max, "min": min, "=": operator.eq, "<=": operator.le,
 }  # fmt: skip
+_COMBINED: dict[str, Any] = {"exists": any, "sum": sum, "greatest": lambda items: max(items, default=0)}
 _EMPTY: dict[tuple[int, ...], int] = {}
 
 
@@ -47,6 +48,8 @@ def compiled(term: Term) -> Compiled:
         return lambda w, v: data
     if op == "var":
         return lambda w, v: v[term]
+    if data == NUMBERED:
+        return lambda w, v: x if (x := parts[0](w, v)) in w.domains[PROCESS] else 1
     if op == "apply":
         if len(parts) > 1 and all(a.op == "var" for a in term.args):
             key = operator.itemgetter(*term.args)
@@ -74,7 +77,8 @@ def _junction(op: str, parts: list[Compiled]) -> Compiled:
 
 def _quantifier(term: Term, parts: list[Compiled]) -> Compiled:
     op, binder = term.op, term.data
-    found = [(binder.bound, binder.body, TRUE)] if op == "exists" else contenders(rebuilt(term, binder.params))
+    whole = (binder.bound, binder.body, TRUE) if op == "exists" else (binder.bound, TRUE, binder.body)
+    found = contenders(rebuilt(term, binder.params)) if op == "greatest" else [whole]
     cases = [((*binder.params, *bound), bound, compiled(test), compiled(item)) for bound, test, item in found]
 
     def hits(w: World, args: tuple[int, ...]) -> Iterator[int]:
@@ -88,7 +92,7 @@ def _quantifier(term: Term, parts: list[Compiled]) -> Compiled:
         args = tuple([p(w, v) for p in parts])
         key = op, binder, args
         if key not in w.remembered:
-            w.remembered[key] = any(hits(w, args)) if op == "exists" else max(hits(w, args), default=0)
+            w.remembered[key] = _COMBINED[op](hits(w, args))
         return w.remembered[key]
 
     return value

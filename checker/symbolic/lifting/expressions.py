@@ -14,9 +14,10 @@ from precede.models import Model
 
 from . import terms as t
 from . import values as v
-from .library import NOTHING, Library, flattened
+from .library import NOTHING, Library
 from .operators import Slice
 from .scopes import Closure, Definition, Method, Scope, Spread, assigned, lifted, mentioned
+from .sequences import flattened
 from .shapes import field_names
 from .terms import Term
 from .values import Many, Outside, Row, Value

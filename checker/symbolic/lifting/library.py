@@ -8,7 +8,7 @@ import inspect
 import itertools
 import operator
 from collections.abc import Callable
-from functools import partial, reduce
+from functools import cache, partial, reduce
 from types import MethodDescriptorType
 from typing import Any, cast
 
@@ -16,8 +16,9 @@ from precede.models import Step
 
 from . import terms as t
 from . import values as v
-from .operators import Operators, Size
+from .aggregates import MISSING, Aggregates
 from .scopes import Once, Spread, is_record, lifted
+from .sequences import flattened, nested
 from .shapes import field_names
 from .terms import Term
 from .values import SETS, Branch, Many, Outside, Row, Value
@@ -38,14 +39,14 @@ CHANGES = (
 )
 """The methods that change a collection in place; they are understood as statements."""
 NOTHING = Row(tuple, ())
-MISSING = object()
+_CACHED = type(cache(len))
 
 
 class Unnamed:
     """Stands for the name of any Step; no operation accepts it."""
 
 
-class Library(Operators):
+class Library(Aggregates):
     """Calls of everything that is not written in Python."""
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
@@ -56,6 +57,8 @@ class Library(Operators):
             return _record(function, tuple(parts))
         if type(function) is MethodDescriptorType and args and v.is_a(args[0], function.__objclass__):
             return self.method(args[0], function.__name__, args[1:], keywords)
+        if type(function) is _CACHED:
+            return self.call(function.__wrapped__, args, keywords)
         known: dict[Any, Callable[..., Value]] = {
             tuple: lambda x=NOTHING, /: self.items(x), list: lambda x=NOTHING, /: self.items(x, list),
             frozenset: lambda x=NOTHING, /: self.set_of(x), set: lambda x=NOTHING, /: self.set_of(x, set),
@@ -70,6 +73,7 @@ class Library(Operators):
             filter: self._filter, itertools.chain: lambda *parts: self._chain(v.pair(*map(self.items, parts))),
             vars(itertools.chain)["from_iterable"]: self._chain, vars(dict)["fromkeys"]: self._from_keys,
             itertools.product: self._product, print: lambda *args, **keywords: None,
+            sum: self._sum, reduce: lambda *args: self.call(_reduced, list(args), {}), getattr: self._getattr,
             operator.add: partial(self.binary, ast.Add), operator.or_: partial(self.binary, ast.BitOr),
             operator.le: partial(self.compared, ast.LtE), operator.lt: partial(self.compared, ast.Lt),
             operator.ge: partial(self.compared, ast.GtE), operator.gt: partial(self.compared, ast.Gt),
@@ -82,15 +86,14 @@ class Library(Operators):
         _bound(found, v.noun(function), args, keywords)
         return found(*args, **keywords)
 
-    def each(self, items: Value, change: Callable[[Value], Value]) -> Value:
-        """The collection with each item changed."""
-        changed = []
-        for branch in v.branches(items):
-            with self.assuming(branch.test, loops=1):
-                changed.append(branch._replace(item=change(branch.item)))
-        if isinstance(items, Row):
-            return v.pair(*(b.item for b in changed))
-        return Many(tuple, tuple(changed), items.vector, ordered=items.ordered)
+    def attribute(self, owner: Value, name: str) -> Value:
+        """owner.name."""
+        raise NotImplementedError
+
+    def _getattr(self, owner: Value, name: Value, /) -> Value:
+        if not isinstance(name, str):
+            raise Outside("the name of an attribute is computed", "write owner.name")
+        return self.attribute(self.present(owner), name)
 
     def _default(self, record: Any, name: str) -> Value:
         factory = getattr(getattr(record, "__dataclass_fields__", {}).get(name), "default_factory", None)
@@ -123,12 +126,6 @@ class Library(Operators):
         with self.assuming(has := v.truth(items)):
             return default if has is t.FALSE else v.merge(has, self.head(items), default)
 
-    def _len(self, value: Value, /) -> Value:
-        value = self.present(value)
-        if isinstance(value, Many):
-            return t.COUNT if value.vector else Size(value)
-        return t.constant(len(list(v.branches(value))))
-
     def _range(self, first: Value, second: Value = MISSING, /) -> Many:
         start, stop = map(v.number, (t.ZERO, first) if second is MISSING else (first, second))
         if start.op == "const" and stop is t.shifted(t.COUNT, start.data):
@@ -136,11 +133,11 @@ class Library(Operators):
         if start.op == "const" and t.split(stop)[0] is t.COUNT and 0 <= t.split(stop)[1] <= min(start.data, 1):
             p = t.fresh(t.PROCESS)
             item = t.shifted(t.RANK(p), t.split(stop)[1] - 1)
-            return Many(range, (Branch((p,), t.le(start, item), item),))
+            return Many(range, (Branch((p,), t.le(start, item), item),), ascending=True, by_variables=True)
         if start is t.ZERO and stop.op == "ite" and stop.args[1:] == (t.ONE, t.ZERO):
             return Many(range, (Branch((), stop.args[0], start),), ordered=True)
         x = t.fresh(t.INT)
-        return Many(range, (Branch((x,), t.and_(t.le(start, x), t.lt(x, stop)), x),))
+        return Many(range, (Branch((x,), t.and_(t.le(start, x), t.lt(x, stop)), x),), ascending=True, by_variables=True)
 
     def _enumerate(self, iterable: Value, start: Value = t.ZERO) -> Value:
         items, start = self.items(iterable), v.number(start)
@@ -175,34 +172,13 @@ class Library(Operators):
         both = (Branch(a.bound + b.bound, t.and_(a.test, b.test), v.pair(a.item, b.item)) for a, b in pairs)
         return self.once(Many(tuple, tuple(both)))
 
-    def _sorted(self, iterable: Value, /, *, key: Value = None, reverse: Value = None) -> Many:
-        """The order is forgotten: everything that could depend on the order of a Many is refused."""
-        items = self.items(iterable)
-        if key is not None:
-            self.each(items, lambda item: self.call(key, [item], {}))  # it must raise no error
-        return Many(list, tuple(v.branches(items)), ascending=key is None and reverse is None)
-
-    def _extreme(self, op: str, /, *args: Value, default: Value = MISSING) -> Value:
-        for one, size in (args, args[::-1]) if op == "min" and len(args) == 2 else ():
-            if one is t.ONE and isinstance(size, Size):
-                return v.number(v.truth(size.items))
-        items = self.members(args[0]) if len(args) == 1 else v.pair(*args)
-        if isinstance(items, Row) and items.items:
-            return reduce(partial(t.arithmetic, op), (_integer(self.present(x)) for x in items.items))
-
-        def signed(x: Term) -> Term:
-            return x if op == "max" else t.arithmetic("-", t.ZERO, x)
-
-        x = t.fresh(t.INT)
-        best = signed(t.greatest(x, v.some(items, lambda item: t.eq(x, signed(_integer(item))))))
-        if default is MISSING:
-            self.need(v.truth(items), f"{op} has at least one item")
-            return best
-        return v.merge(v.truth(items), best, default)
-
     def _isinstance(self, value: Value, classes: Value, /) -> Term:
         kinds = classes.items if isinstance(classes, Row) else (classes,)
         if all(type(kind) is type for kind in kinds):
+            if value is None or isinstance(value, str):
+                return t.constant(isinstance(value, kinds))
+            if isinstance(value, v.Maybe):
+                return t.ite(value.test, self._isinstance(value.value, classes), self._isinstance(None, classes))
             if isinstance(value, Term):
                 return t.constant(issubclass(bool if value.sort == t.BOOL else int, kinds))
             if isinstance(value, Row | Many) and value.kind not in (object, v.Mixed, v.Keys):
@@ -277,34 +253,16 @@ class Library(Operators):
         raise Outside(f"the method {name} of {v.noun(value)} is used in this way", "use a comprehension")
 
 
-def nested(outer: Branch) -> list[Branch]:
-    """The items of all collections that a branch gives."""
-    return [Branch(outer.bound + b.bound, t.and_(outer.test, b.test), b.item) for b in v.branches(outer.item)]
-
-
-def flattened(collections: Value) -> Value:
-    """The items of a collection of collections; their order is kept where it is known."""
-    outer = list(v.branches(collections))
-    if all(isinstance(b.item, Row) for b in outer):
-        if isinstance(collections, Row):
-            return v.pair(*(item for b in outer for item in b.item.items))
-        if collections.vector and len(outer[0].item.items) == 1:
-            return Many(tuple, tuple(nested(outer[0])), vector=True)
-    inner = [list(v.branches(one.item)) for one in outer]
-    if v.is_ordered(collections) and all([b.bound for b in found] in ([], [()]) for found in inner):
-        return Many(tuple, tuple(b._replace(ahead=one.ahead) for one in outer for b in nested(one)), ordered=True)
-    return Many(tuple, tuple(b for one in outer for b in nested(one)))
+def _reduced(function: Any, items: Any, result: Any) -> Any:
+    """`functools.reduce`, as code that the interpreter reads."""
+    for item in items:
+        result = function(result, item)
+    return result
 
 
 def _record(kind: Any, parts: tuple[Value, ...]) -> Row:
     """A record. A Step loses its name, which matters only to the reader of a trace."""
     return Row(kind, (*parts[:-1], Unnamed) if kind is Step else parts)
-
-
-def _integer(value: Value) -> Term:
-    if not isinstance(value, Term) or value.sort != t.INT:
-        raise Outside(f"max or min is applied to {v.noun(value)}", "apply it to numbers, as in tuple(map(max, V, W))")
-    return value
 
 
 def _bound(function: Any, name: str, args: list[Value], keywords: dict[str, Value]) -> dict[str, Value]:

@@ -9,8 +9,9 @@ from itertools import count
 from . import scopes, shapes
 from . import terms as t
 from . import values as v
-from .library import CHANGES, flattened
+from .library import CHANGES
 from .scopes import YIELDED, Exit
+from .sequences import flattened
 from .statements import Flow, Statements, only_if
 from .summaries import ORDER_MATTERS, Summary
 from .values import Branch, Many, Outside, Row, Value

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
@@ -12,12 +12,14 @@ from . import terms as t
 from . import values as v
 from .queues import Choices
 from .scopes import Once
+from .sequences import begins_with_variables, last_item, leaves
 from .shapes import without_repeats
 from .solver import valid
 from .terms import Term
 from .values import SETS, Branch, Many, Outside, Row, Transient, Value
 
 ARITHMETIC = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "div", ast.Mod: "mod"}
+ONLY_ONE = "only one item can come first"
 REPLACING = "replace the item of process k with (*V[: k - 1], item, *V[k:]), or use a comprehension"
 
 
@@ -38,14 +40,6 @@ class Slice(Transient):
     stop: Term | None
     then: tuple[Value, ...] = ()
     noun = "a slice of a tuple over the processes"
-
-
-@dataclass(eq=False)
-class Size(Transient):
-    """len(items), which can be compared with 0 and 1, and for a set of processes with the number of processes."""
-
-    items: Many
-    noun = "the size of a set"
 
 
 class Operators:
@@ -120,7 +114,10 @@ class Operators:
         found = self.members(value)
         pairs = tuple(b._replace(item=v.pair(*self.unpacked(b.item, 2))) for b in v.branches(found))
         if isinstance(found, Many):
-            return without_repeats(Many(dict, pairs), self.need)
+            keys = [b._replace(bound=b.bound[:-1], item=b.item.items[0]) for b in pairs]
+            numeric = all(isinstance(x, Term) for b in keys for x in leaves(b.item))
+            last_wins = numeric and found.by_variables and begins_with_variables(keys)  # as in `without_repeats`
+            return without_repeats(Many(dict, pairs), (lambda *_: None) if last_wins else self.need)
         result = Many(dict, ())
         for one in pairs:
             result = self.updated(result, Many(dict, (one,)))
@@ -134,7 +131,7 @@ class Operators:
     def unpacked(self, value: Value, count: int) -> tuple[Value, ...]:
         """The values that `a, b = value` assigns."""
         row = self.members(value)
-        if count == 1 and isinstance(row, Many) and self.choices:
+        if count == 1 and isinstance(row, Many):
             return (self.head(self.items(row), alone=True),)
         if not isinstance(row, Row) or len(row.items) != count:
             raise Outside(f"{v.noun(row)} is unpacked into {count} values")
@@ -143,19 +140,30 @@ class Operators:
     def head(self, items: Value, alone: bool = False) -> Value:
         """The first item of a sequence. It must be `alone` if that is asked for, or if the order is unknown."""
         found = list(v.branches(items))
-        if not found or self.choices is None:
+        if not found:
             raise Outside(f"the first item of {v.noun(items)} is taken", "use a loop or a comprehension")
         self.need(v.truth(items), "there is a first item")
         if alone or not v.is_ordered(items):
-            self.need(t.not_(v.several(found)), "there is only one item")
-        return self.choices.head(found)
+            self.need(t.not_(v.several(found)), ONLY_ONE)
+        if self.choices:
+            with suppress(Outside):
+                return self.choices.head(found)
+        if any(b.ahead for b in found):
+            raise Outside("a loop takes the first item of a queue that varies", "take it before the loop")
+        return v.first_of([(t.exists(b.bound, b.test), last_item(b)) for b in found])
 
     def process_at(self, index: Value) -> Term:
         """The process whose item of a vector has this index."""
-        process = t.as_process(v.number(self.present(index)))
-        if process is None or process[1] != -1:
-            raise Outside("the index is not a process less one", "write V[k - 1] for the item of process k")
-        return process[0]
+        index = v.number(self.present(index))
+        if index.op == "const" and index.data < 0:
+            index = t.shifted(t.COUNT, index.data)
+        return self.process(t.shifted(index, 1), "the index is a process less one")
+
+    def process(self, number: Term, text: str) -> Term:
+        """The process with this number. The proof must show that there is one; `text` says so."""
+        if number.data != t.RANK and number is not t.ONE:
+            self.need(t.and_(t.le(t.ONE, number), t.le(number, t.COUNT)), text)
+        return t.numbered(number)
 
     def lookup(self, mapping: Many, key: Value) -> list[tuple[Term, Value]]:
         """The cases in which a dict has the key, each with the value."""
@@ -171,7 +179,7 @@ class Operators:
             if not cases:
                 raise Outside("a key is looked up in a dict that is empty", "use .get(key, default)")
             return v.first_of(cases)
-        if isinstance(value, Many) and value.kind in (tuple, list) and index is t.ZERO and self.choices:
+        if isinstance(value, Many) and value.kind in (tuple, list) and index is t.ZERO:
             return self.head(value)
         return value.items[self._position(value, index)] if v.is_sequence(value) else self._position(value, index)
 
@@ -226,7 +234,7 @@ class Operators:
     def _spliced(self, head: Value, tail: Value) -> Many:
         fits = isinstance(head, Slice) and isinstance(tail, Slice) and len(head.then) == 1 and head.stop is not None
         fits = fits and head.start in (None, t.ZERO) and not (tail.stop or tail.then)
-        if not fits or tail.start is not t.shifted(head.stop, 1):
+        if not fits or tail.start is not t.shifted(head.stop, 1) or tail.start is t.ZERO:
             raise Outside("these slices do not replace exactly one item", REPLACING)
         k, left, right = self.process_at(head.stop), head.vector, tail.vector
         return v.vector(
@@ -248,6 +256,8 @@ class Operators:
                 return t.and_(a, b) if op is ast.BitAnd else t.or_(a, b)
             if op is ast.Pow and a.op == b.op == "const" and 0 <= b.data <= 128 and abs(a.data) <= 2**16:
                 return t.constant(int(a.data**b.data))
+            if op is ast.Mod and b is t.COUNT and (p := t.as_process(a)) and -2 <= p[1] <= 0:  # a neighbour on a ring
+                return t.ite(t.lt(a, t.ZERO), t.arithmetic("+", a, b), t.ite(t.eq(a, b), t.ZERO, a))
             if op in ARITHMETIC and (op not in (ast.FloorDiv, ast.Mod) or (b.op == "const" and b.data > 0)):
                 return t.arithmetic(ARITHMETIC[op], v.number(a), v.number(b))
         elif v.is_a(a, *SETS) and v.is_a(b, *SETS):
@@ -284,24 +294,14 @@ class Operators:
             return t.constant(a in b) if isinstance(a, str) and isinstance(b, str) else v.contains(self.members(b), a)
         if op is ast.Is and a is not None and b is not None:
             raise Outside("`is` compares with something other than None", "write ==")
-        a, b = self._size(a, b), self._size(b, a)
         if op in (ast.Is, ast.Eq):
             return v.equal(a, b)
         a, b = self.present(a), self.present(b)
         if v.is_a(a, *SETS) and v.is_a(b, *SETS):
             return t.and_(v.subset(a, b), t.not_(v.subset(b, a)) if op is ast.Lt else t.TRUE)
+        if v.is_sequence(a) and v.is_sequence(b) and (a.kind is list) == (b.kind is list):
+            if not a.items or not b.items:
+                return self.compared(op, t.constant(len(a.items)), t.constant(len(b.items)))
+            rest = self.compared(op, v.pair(*a.items[1:]), v.pair(*b.items[1:]))
+            return t.ite(v.equal(a.items[0], b.items[0]), rest, self.compared(op, a.items[0], b.items[0]))
         return (t.lt if op is ast.Lt else t.le)(v.number(a), v.number(b))
-
-    def _size(self, size: Value, other: Value) -> Value:
-        """For the size of a set, a number that compares with `other` as the size does."""
-        if not isinstance(size, Size):
-            return size
-        if other is t.ZERO:
-            return v.number(v.truth(size.items))
-        if other is t.ONE:
-            more = v.several(list(v.branches(self.items(size.items))))
-            return t.ite(more, t.constant(2), v.number(v.truth(size.items)))
-        processes = all(isinstance(b.item, Term) and b.item.data == t.RANK for b in size.items.branches)
-        if other is t.COUNT and size.items.kind in SETS and processes:
-            return t.ite(v.subset(v.vector(tuple, lambda p: t.RANK(p)), size.items), t.COUNT, t.shifted(t.COUNT, -1))
-        raise Outside("the items of a set are counted", "test it with any(...) or all(...), or keep a counter")

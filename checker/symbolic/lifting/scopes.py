@@ -14,6 +14,7 @@ from precede.models import Model
 
 from . import terms as t
 from . import values as v
+from .patterns import without_match
 from .shapes import field_names
 from .terms import Term
 from .values import Many, Outside, Row, Transient, Value
@@ -89,7 +90,7 @@ class Spread(Transient):
 
 @lru_cache(maxsize=64)
 def _definitions(source: str) -> list[Definition]:
-    return [node for node in ast.walk(ast.parse(source)) if isinstance(node, Definition)]
+    return [node for node in dict.fromkeys(ast.walk(without_match(ast.parse(source)))) if isinstance(node, Definition)]
 
 
 def definition_of(function: FunctionType) -> Definition:
@@ -183,12 +184,13 @@ def lifted(value: Any) -> Value:
         return t.constant(value)
     if value is None or kind is str or isinstance(value, Model | ModuleType):
         return value
-    if kind is tuple:
-        return Row(tuple, tuple(map(lifted, value)))
+    if kind in (tuple, list):
+        return Row(kind, tuple(map(lifted, value)))
     if is_record(kind):
         return Row(kind, tuple(lifted(getattr(value, name)) for name in field_names(kind)))
-    if kind is frozenset:
-        return Many(frozenset, tuple(v.Branch((), t.TRUE, lifted(item)) for item in value))
+    if kind in (frozenset, set, dict):
+        items = value.items() if kind is dict else value
+        return Many(kind, tuple(v.Branch((), t.TRUE, lifted(item)) for item in items))
     if callable(value):
         return value
     raise Outside(f"a constant of type {kind.__name__} is used", "use whole numbers, texts, tuples and frozensets")

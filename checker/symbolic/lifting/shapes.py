@@ -15,7 +15,9 @@ from typing import Any
 
 from . import terms as t
 from . import values as v
+from .sequences import begins_with_variables
 from .terms import BOOL, INT, PROCESS, Symbol, Term
+from .texts import Text, Words, is_word, words_of
 from .values import Branch, Many, Outside, Row, Value
 
 Need = Callable[[Term, str], None]
@@ -71,7 +73,7 @@ class Entries:
 
     def __post_init__(self) -> None:
         if has_optional(self.item):
-            raise Outside("an entry has a part that is None at some times only", "write 0 for none")
+            raise Outside("a part of an entry is None at times, or a text that varies", "write numbers, 0 for none")
 
     def keys(self) -> dict[tuple[int, ...], Scalar]:
         """The numbers that identify an entry, by their places in it."""
@@ -87,10 +89,12 @@ def field_names(kind: Any) -> tuple[str, ...]:
 
 
 def has_optional(shape: Shape | None) -> bool:
-    """Whether a value of this shape, or a part of it, is None at some times only."""
+    """Whether a value of this shape, or a part of it, is None at some times only, or a text that varies."""
     if isinstance(shape, Vector):
         return has_optional(shape.item)
-    return isinstance(shape, Fields) and (shape.kind is v.Maybe or any(map(has_optional, shape.parts)))
+    return isinstance(shape, Fields) and (
+        shape.kind is v.Maybe or isinstance(shape.kind, Words) or any(map(has_optional, shape.parts))
+    )
 
 
 def _or_none(shape: Shape) -> Fields:
@@ -116,6 +120,8 @@ def shape_of(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
         return Scalar(PROCESS, process[1]) if process else Scalar(value.sort)
     if isinstance(value, v.Maybe):
         return _or_none(shape_of(value.value))
+    if isinstance(value, Text):
+        return Fields(Words(value.words), (Scalar(BOOL),) * len(value.tests))
     if isinstance(value, Row):
         return Fields(value.kind, tuple(shape_of(item, fixed) for item in value.items))
     if v.is_vector(value) and value.kind in (tuple, list):
@@ -140,6 +146,9 @@ def join(a: Shape | None, b: Shape) -> Shape:
         return _or_none(b if a == Fixed(None) else a)
     if any(isinstance(s, Fields) and s.kind is v.Maybe for s in (a, b)):
         return _or_none(join(_or_none(a).parts[1], _or_none(b).parts[1]))
+    texts: list[Any] = [s.value if isinstance(s, Fixed) else getattr(s, "kind", None) for s in (a, b)]
+    if all(isinstance(text, str | Words) for text in texts):
+        return Fields(Words(words := words_of(*texts)), (Scalar(BOOL),) * (len(words) - 1))
     if isinstance(a, Scalar) and isinstance(b, Scalar) and BOOL not in (a.sort, b.sort):
         return a if a == b else Scalar(INT)
     if isinstance(a, Fields) and isinstance(b, Fields) and a.kind is b.kind and len(a.parts) == len(b.parts):
@@ -194,11 +203,14 @@ def generic(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value:
         return shape.value(_read(path, at, shape.sort))
     if isinstance(shape, Fields):
         parts = tuple(generic(part, name, at) for name, part in shape.named(path))
+        if isinstance(shape.kind, Words):
+            return Text(shape.kind, parts)
         return v.Maybe(*parts) if shape.kind is v.Maybe else Row(shape.kind, parts)
     if isinstance(shape, Vector):
         return v.vector(shape.kind, lambda p: generic(shape.item, path, (*at, p)))
     if shape.kind is sorted:
-        return Many(tuple, generic(Entries(set, shape.item), path, at).branches, ascending=True)
+        found = generic(Entries(set, shape.item), path, at).branches
+        return Many(tuple, found, ascending=True, by_variables=begins_with_variables(found))
     if shape.item is None:
         return Many(shape.kind, (), ordered=shape.kind is tuple)
     bound = tuple(t.fresh(key.sort) for key in shape.keys().values())
@@ -279,6 +291,8 @@ def cells(
         given, blank = (cells(shape.parts[1], x, f"{path}.value", need, at, present) for x in (value, None))
         yield from (Cell(a.symbol, t.ite(has, a.value, b.value), a.present) for a, b in zip(given, blank, strict=True))
     elif isinstance(shape, Fields):
+        if isinstance(shape.kind, Words) and value is not None:
+            value = v.pair(*(is_word(value, word) for word in shape.kind))
         for i, (name, part) in enumerate(shape.named(path)):
             yield from cells(part, value and value.items[i], name, need, at, present)
     elif isinstance(shape, Vector):

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, reduce
 from itertools import combinations, product
 from typing import Any
 
@@ -163,6 +163,9 @@ class SmallScope:
         return options[0][1] if len(options) == 1 else self._either(term.sort, options)
 
     def _applied(self, term: Term, at: tuple[int, ...]) -> Cases:
+        if term.data == t.NUMBERED:
+            ranks = {p: self._unknown(t.RANK, (p,)).get(at[0], NO) for p in self.domains[PROCESS]}
+            return self._last(PROCESS, ranks)
         if term.op == "apply":
             return self._unknown(term.data, at)
         if term.data is None:
@@ -171,13 +174,24 @@ class SmallScope:
         if (key := (term.op, term.data, at)) not in self._done:
             params, bound, body = term.data
             choices = product(*(self.domains[x.sort] for x in bound))
-            hits = [self._cases(body, dict(zip(params + bound, at + x, strict=True))).get(True, NO) for x in choices]
+            items = [self._cases(body, dict(zip(params + bound, at + x, strict=True))) for x in choices]
+            hits = [item.get(True, NO) for item in items]
             if term.op == "exists":
                 self._done[key] = _truth(self._any(hits))
+            elif term.op == "sum":
+                self._done[key] = reduce(self._plus, items)
             else:
-                tops = ([hits[i] if i else YES, *(-hit for hit in hits[i + 1 :])] for i in range(len(hits)))
-                self._done[key] = self._either(INT, zip(tops, ({x: YES} for x in self.domains[INT]), strict=True))
+                self._done[key] = self._last(INT, dict(zip(self.domains[INT], hits, strict=True)))
         return self._done[key]
+
+    def _plus(self, a: Cases, b: Cases) -> Cases:
+        return self._either(INT, (((a[x], b[y]), {x + y: YES}) for x, y in product(a, b)))
+
+    def _last(self, sort: str, candidates: Cases) -> Cases:
+        """The last of the values whose literal is true, or else the first."""
+        hits = list(candidates.values())
+        tops = ([hits[i] if i else YES, *(-hit for hit in hits[i + 1 :])] for i in range(len(hits)))
+        return self._either(sort, zip(tops, ({x: YES} for x in candidates), strict=True))
 
 
 def _truth(literal: int) -> Cases:

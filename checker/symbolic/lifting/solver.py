@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import lru_cache
 from threading import get_ident
 from typing import Any, NamedTuple
@@ -11,7 +11,7 @@ import z3
 
 from precede.proofs.answering import TimeIsUp, Undecided, has_model
 
-from . import terms
+from .operator_axioms import axioms_of
 from .terms import BOOL, FALSE, TRUE, Binder, Term, not_
 
 PRELUDE = """(declare-sort Process 0)
@@ -51,9 +51,9 @@ class Script:
             name = self._names[key] = f"f{len(self._names)}"
             if term.op != "exists":
                 self.lines.append(f"(declare-fun {name} ({' '.join(a.sort for a in term.args)}) {term.sort})")
-            if isinstance(term.data, Binder):
+            if term.op in ("exists", "greatest"):
                 self.lines.append(self._definition(name, term.op, term.data))
-            for axiom in _of_each_item(term) if term.op == "greatest" else ():
+            for axiom in axioms_of(term):
                 self.lines.append(f"(assert {self.text(axiom)})")
         return self._names[key]
 
@@ -66,17 +66,6 @@ class Script:
         top = f"({name} {' '.join(v.data for v in binder.params)})" if params else name
         is_greatest = f"(and (<= {number} {top}) (let (({number} {top})) {body}))"
         return f"(assert (forall ({params} {bound}) (=> {body} {is_greatest})))"
-
-
-def _of_each_item(greatest: Term) -> Iterator[Term]:
-    """The axiom of a maximum again for each item, as in max(f(k) for k in ...): Z3 would not think of trying f(k)."""
-    top = terms.rebuilt(greatest, [terms.fresh(a.sort) for a in greatest.args])
-    (number,), body = terms.opened(top)
-    is_greatest = terms.and_(terms.le(number, top), terms.substitute(body, {number: top}))
-    for case in body.args if body.op == "or" else (body,):
-        bound, test = terms.opened(case) if case.op == "exists" else ((), case)
-        if terms.solve([number], test)[0]:
-            yield terms.forall([number, *top.args, *bound], terms.implies(test, is_greatest))
 
 
 class Reply(NamedTuple):

@@ -1,10 +1,11 @@
 """What a whole loop does to its variables, from what one turn does. Z3 confirms that the order of turns is irrelevant.
 
-Three kinds of loops are understood:
+Four kinds of loops are understood:
 
 - Each turn has its own places, as in `V[k] = max(V[k], T[k])`: no other turn reads or writes them.
 - Turns share places, and the turn with the greatest number overrides the others: `top[k] = max(top.get(k, 0), t)`.
 - Turns only switch a truth value in one direction, as in `if late: ready = False`.
+- Turns add to a number, as in `if late: count += 1`.
 """
 
 from __future__ import annotations
@@ -34,7 +35,9 @@ class Summary:
         self.understood = set()
         for name, own in last.items():
             moving = [cell for cell in own if cell.symbol in self.moving]
-            results = {cell.symbol: self._by_key(cell, moving) or self._switched(cell) for cell in moving}
+            results = {
+                cell.symbol: self._by_key(cell, moving) or self._switched(cell) or self._added(cell) for cell in moving
+            }
             if all(results.values()):
                 self.understood.add(name)
                 self.final |= {symbol: t.expand(term, self.first) for symbol, term in results.items() if term}
@@ -110,3 +113,13 @@ class Summary:
             if valid(t.implies(test, exact)):
                 return t.ite(t.exists(bound, t.and_(test, switches)), target, old)
         return None
+
+    def _added(self, cell: Cell) -> Term | None:
+        symbol, (bound, test, *_) = cell.symbol, self.turn
+        if symbol.sort != t.INT or cell.present is not t.TRUE or self.stops is not t.FALSE:
+            return None
+        old, more = symbol(*symbol.axes), t.expand(cell.value, {symbol: t.ZERO})
+        adds = t.implies(test, t.eq(cell.value, t.arithmetic("+", old, more)))
+        if not more.symbols.isdisjoint(self.moving) or not valid(adds):
+            return None
+        return t.arithmetic("+", old, t.total(bound, t.ite(test, more, t.ZERO)))

@@ -86,6 +86,8 @@ RANK = Symbol("rank", (PROCESS,), INT)
 """The number of a process, from 1 to COUNT."""
 COUNT = Symbol("processes", (), INT)()
 FIRST = Symbol("process 1", (), PROCESS)()
+NUMBERED = Symbol("process numbered", (INT,), PROCESS)
+"""The process with this number; some process if the number is not from 1 to COUNT."""
 
 
 def split(term: Term) -> tuple[Term, int]:
@@ -107,6 +109,11 @@ def as_process(term: Term) -> tuple[Term, int] | None:
     """(p, c) if the term is the number of process p plus the constant c."""
     base, offset = split(term)
     return (base.args[0], offset) if base.data == RANK else None
+
+
+def numbered(number: Term) -> Term:
+    """The process with this number."""
+    return number.args[0] if number.data == RANK else FIRST if number is ONE else NUMBERED(number)
 
 
 def arithmetic(op: str, a: Term, b: Term) -> Term:
@@ -245,6 +252,11 @@ def greatest(number: Term, body: Term) -> Term:
     return _bind("greatest", INT, (number,), body)
 
 
+def total(bound: Sequence[Term], body: Term) -> Term:
+    """The sum of the body over all values of the variables. It may differ from 0 for finitely many only."""
+    return _bind("sum", INT, bound, body) if bound and body is not ZERO else body
+
+
 def opened(term: Term) -> tuple[tuple[Term, ...], Term]:
     """The variables and the body of a quantifier, with fresh names."""
     params, bound, body = term.data
@@ -267,6 +279,8 @@ _BUILDERS: dict[str, Any] = {"not": not_, "and": and_, "or": or_, "=": eq, "<=":
 
 def rebuilt(term: Term, args: Sequence[Term]) -> Term:
     """The same operator with other arguments."""
+    if term.data == NUMBERED:
+        return numbered(*args)
     if term.data is not None:
         return _term(term.op, term.sort, tuple(args), term.data)
     return _BUILDERS[term.op](*args) if term.op in _BUILDERS else arithmetic(term.op, *args)
@@ -298,7 +312,7 @@ def expand(term: Term, definitions: Definitions) -> Term:
                 if (t.op, t.data) not in binders:
                     params = [fresh(a.sort) for a in args]
                     bound, body = opened(rebuilt(t, params))
-                    inner = exists(bound, visit(body)) if t.op == "exists" else greatest(bound[0], visit(body))
+                    inner = exists(bound, visit(body)) if t.op == "exists" else _bind(t.op, t.sort, bound, visit(body))
                     binders[t.op, t.data] = params, inner
                 params, inner = binders[t.op, t.data]
                 done[t] = substitute(inner, dict(zip(params, args, strict=True)))

@@ -24,6 +24,9 @@ HELPERS = {
     "Max(": "Max(x_, y_) == IF x_ >= y_ THEN x_ ELSE y_",
     "Min(": "Min(x_, y_) == IF x_ <= y_ THEN x_ ELSE y_",
     "Greatest(": r"Greatest(S_) == IF S_ = {} THEN 0 ELSE CHOOSE x_ \in S_ : \A y_ \in S_ : y_ <= x_",
+    "Numbered(": r"Numbered(x_) == IF x_ \in Procs THEN x_ ELSE 1",
+    "Sum(": "(* The sum of the first parts of a set of tuples. *)\nRECURSIVE Sum(_)\n"
+    r"Sum(S_) == IF S_ = {} THEN 0 ELSE LET x_ == CHOOSE y_ \in S_ : TRUE IN x_[1] + Sum(S_ \ {x_})",
     "Each(": r"Each(s_, F_(_)) == [n_ \in 1..Len(s_) |-> F_(s_[n_])] \o <<>>",
     "Listed(": "(* The items of a set, in some order. *)\nRECURSIVE Listed(_)\n"
     r"Listed(S_) == IF S_ = {} THEN <<>> ELSE LET x_ == CHOOSE y_ \in S_ : TRUE IN <<x_>> \o Listed(S_ \ {x_})",

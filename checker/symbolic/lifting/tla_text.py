@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import json
 import re
-from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from itertools import count
-from textwrap import indent
 from typing import Any, NamedTuple
 
 from precede.models import Message
@@ -15,14 +13,15 @@ from ...tlc.supplied import variable_name
 from . import terms as f
 from .algorithm import DEST, NUMBER, STATE
 from .queues import Choice
-from .shapes import Cell, Entries, Fields, Fixed, Scalar, Shape, Vector, beside_keys, cells, field_names, generic
+from .shapes import Cell, Entries, Fields, Fixed, Shape, cells, field_names, generic
 from .terms import BOOL, INT, PROCESS, Binder, Term
+from .texts import Text
+from .tla_syntax import access, enclosed, joined, key_numbers, laid_out, plus, quoted, record, selectors
 from .values import Branch, Many, Maybe, Outside, Row, Value
 
 DOMAINS = {PROCESS: "Procs", INT: "Numbers", BOOL: "BOOLEAN"}
 LETTERS = {PROCESS: "kdqr", INT: "tuv", BOOL: "b"}
 INFIX = {"and": "/\\", "or": "\\/", "div": "\\div", "mod": "%"}
-WIDTH = 72
 RULE = "-" * 79
 Names = Mapping[Term, str]
 
@@ -53,43 +52,6 @@ def is_unchanged(shape: Shape, path: str, after: Sequence[Cell]) -> bool:
     return set(cells(shape, generic(shape, path), path, lambda *_: None)) <= set(after)
 
 
-def quoted(text: str | None) -> str:
-    """A text, or None, as a string of TLA+."""
-    return json.dumps("none" if text is None else text)
-
-
-def laid_out(head: str, *parts: str, tail: str = "", by: str = "  ") -> str:
-    """The parts after the head: on one line if that is short, and else indented below it."""
-    line = " ".join((head, *parts)) + tail
-    return (
-        line if len(line) <= WIDTH and "\n" not in line else "\n".join((head, *(indent(p, by) for p in parts))) + tail
-    )
-
-
-def _within(left: str, text: str, right: str) -> str:
-    return left + text.replace("\n", "\n" + " " * len(left)) + right
-
-
-def _joined(sign: str, parts: Sequence[str]) -> str:
-    """The sign ends a line, because TLA+ reads one that begins a line as the bullet of a list."""
-    return laid_out(*(part + sign for part in parts[:-1]), parts[-1], by="") if parts else ""
-
-
-def _record(kind: Any, parts: Sequence[str]) -> str:
-    if names := field_names(kind):
-        return _within("[", _joined(",", [laid_out(f"{n} |->", x) for n, x in zip(names, parts, strict=True)]), "]")
-    return _within("<<", _joined(",", parts), ">>")
-
-
-def selectors(shape: Fields) -> list[str]:
-    """What follows a tuple or a record to select each of its parts."""
-    return [f".{name}" for name in field_names(shape.kind)] or [f"[{i + 1}]" for i in range(len(shape.parts))]
-
-
-def _plus(text: str, offset: int) -> str:
-    return f"({text} {'+' if offset > 0 else '-'} {abs(offset)})" if offset else text
-
-
 class Writer:
     """Writes one definition. `roots` has the expression and the shape of each stored value by its path, `given` the
     expressions of the variables, `dests` that of the message's destinations. No bound name is among the `taken`."""
@@ -104,12 +66,12 @@ class Writer:
         for number, (bound, _, branch) in enumerate(choices, 1):
             anything = Branch((), f.TRUE, Row(tuple, tuple(f.TRUE if x.sort == BOOL else f.ONE for x in bound)))
             name, keys = f"First_{number}", self._value(Many(tuple, (branch, anything)), self.given)
-            self._helpers[bound[0]] = name, laid_out(f"{name} ==", _within("Head(", keys, ")"))
+            self._helpers[bound[0]] = name, laid_out(f"{name} ==", enclosed("Head(", keys, ")"))
             self.given = {**self.given, **{x: f"{name}[{i}]" for i, x in enumerate(bound, 1)}}
         body = self._value(value, self.given)
         if self._helpers:
             lets = "\n".join(text for _, text in self._helpers.values())
-            body = _within("LET ", lets, "\n") + _within("IN  ", body, "")
+            body = enclosed("LET ", lets, "\n") + enclosed("IN  ", body, "")
         return laid_out(f"{head} ==", body, by="    ")
 
     def _bind(self, bound: Sequence[Term], names: Names) -> dict[Term, str]:
@@ -124,6 +86,12 @@ class Writer:
             return self._term(value, names)
         if value is None or isinstance(value, str):
             return quoted(value)
+        if isinstance(value, Text):
+            tests = (
+                f"IF {self._term(x, names)} THEN {quoted(w)} ELSE"
+                for w, x in zip(value.words, value.tests, strict=False)
+            )
+            return enclosed("(", laid_out(*tests, quoted(value.words[-1])), ")")
         if isinstance(value, Verbatim):
             return value.text
         if isinstance(value, Row):
@@ -131,7 +99,7 @@ class Writer:
             is_given = parts[1:] == [f"{msg}.number", self.dests] and parts[0] == (
                 "i" if msg == "msg" else f"{msg}.sender"
             )
-            return msg if value.kind is Message and is_given else _record(value.kind, parts)
+            return msg if value.kind is Message and is_given else record(value.kind, parts)
         if isinstance(value, Maybe):
             return laid_out(
                 f"(IF {self._term(value.test, names)}", f"THEN {self._value(value.value, names)}", 'ELSE "none")'
@@ -141,11 +109,11 @@ class Writer:
         if value.ascending:  # TLC chooses numbers, and tuples of them, in Python's order
             if not all(_is_plain(branch.item) for branch in value.branches):
                 raise Outside("TLC sorts records and sets in another order than Python", "keep them in a frozenset")
-            return _within("Listed(", self._value(Many(set, value.branches), names), ")")
+            return enclosed("Listed(", self._value(Many(set, value.branches), names), ")")
         if not value.vector and value.kind is tuple:
-            return _joined(" \\o", [self._sequence(branch.opened(), names) for branch in value.branches]) or "<<>>"
+            return joined(" \\o", [self._sequence(branch.opened(), names) for branch in value.branches]) or "<<>>"
         if not value.vector:
-            return _joined(" \\cup", [self._set(branch.opened(), names) for branch in value.branches]) or "{}"
+            return joined(" \\cup", [self._set(branch.opened(), names) for branch in value.branches]) or "{}"
         (p,), _, item, _ = value.branches[0].opened()
         names = self._bind([p], names)
         body = self._value(item, names)
@@ -156,16 +124,16 @@ class Writer:
 
     def _sequence(self, branch: Branch, names: Names) -> str:
         if not branch.bound:
-            one = _within("<<", self._value(branch.item, names), ">>")
+            one = enclosed("<<", self._value(branch.item, names), ">>")
             return (
                 one
                 if branch.test is f.TRUE
                 else laid_out(f"(IF {self._term(branch.test, names)}", f"THEN {one}", "ELSE <<>>)")
             )
         if branch.ahead is None:
-            return _within("Listed(", self._set(branch, names), ")")
+            return enclosed("Listed(", self._set(branch, names), ")")
         queue, shape = self._queue(branch.ahead)
-        names = {**names, **dict(zip(branch.bound, _numbers(shape.item, "item_"), strict=True))}
+        names = {**names, **dict(zip(branch.bound, key_numbers(shape.item, "item_"), strict=True))}
         has = f.Symbol(branch.ahead.name.removesuffix(".ahead"), tuple(x.sort for x in branch.bound), BOOL)(
             *branch.bound
         )
@@ -192,7 +160,7 @@ class Writer:
         bound, names = branch.bound, self._bind(branch.bound, names)
         test, item = self._term(branch.test, names), self._value(branch.item, names)
         if not bound:
-            one = _within("{", item, "}")
+            one = enclosed("{", item, "}")
             return one if branch.test is f.TRUE else laid_out(f"(IF {test}", f"THEN {one}", "ELSE {})")
         pattern = names[bound[0]] if len(bound) == 1 else f"<<{', '.join(names[x] for x in bound)}>>"
         chosen = " \\X ".join(DOMAINS[x.sort] for x in bound)
@@ -201,7 +169,7 @@ class Writer:
             chosen = whole[1]
         elif branch.test is not f.TRUE:
             chosen = laid_out(f"{{{pattern} \\in {chosen} :", test, tail="}")
-        return chosen if item == pattern else laid_out(_within("{", item, " :"), f"{pattern} \\in {chosen}", tail="}")
+        return chosen if item == pattern else laid_out(enclosed("{", item, " :"), f"{pattern} \\in {chosen}", tail="}")
 
     def _size(self, term: Term) -> int:
         """About how many operators the text has, where a long part counts as its name."""
@@ -219,7 +187,7 @@ class Writer:
         text = self._term(term, names)
         loose = term.op in ("and", "or") or text.startswith(("\\", "IF"))
         atom = term.op in ("var", "max", "min", "greatest") or not re.search(r"[\s-]", text)
-        return _within("(", text, ")") if loose or not (atom or of_junction) else text
+        return enclosed("(", text, ")") if loose or not (atom or of_junction) else text
 
     def _named(self, term: Term, names: Names) -> str:
         params = {x: f.variable(f"p{i}", x.sort) for i, x in enumerate(x for x in term.free if x not in self.given)}
@@ -237,26 +205,28 @@ class Writer:
         if op in ("const", "var"):
             return names[term] if op == "var" else str(term.data).upper()
         if op == "not" and args[0].op in ("=", "<="):
-            return _joined(" #" if args[0].op == "=" else " >", [self._operand(x, names) for x in args[0].args])
+            return joined(" #" if args[0].op == "=" else " >", [self._operand(x, names) for x in args[0].args])
         if isinstance(term.data, Binder) or (op == "not" and args[0].op == "exists"):
             return self._quantifier(term, names)
         parts = [self._operand(x, names, op in ("and", "or", "ite", "max", "min")) for x in args]
         if op == "apply":
             return self._read(term, parts)
         if op == "ite":
-            test, yes, no = (_within(f"{w} ", x, "") for w, x in zip(("IF", "THEN", "ELSE"), parts, strict=True))
+            test, yes, no = (enclosed(f"{w} ", x, "") for w, x in zip(("IF", "THEN", "ELSE"), parts, strict=True))
             return laid_out(test, yes, no, by="")
         if op in ("max", "min"):
-            return _within(f"{op.title()}(", _joined(",", parts), ")")
+            return enclosed(f"{op.title()}(", joined(",", parts), ")")
         if op == "+" and args[1].op == "const":
-            return _plus(parts[0], args[1].data)[1:-1]
-        return _within("~", parts[0], "") if op == "not" else _joined(f" {INFIX.get(op, op)}", parts)
+            return plus(parts[0], args[1].data)[1:-1]
+        return enclosed("~", parts[0], "") if op == "not" else joined(f" {INFIX.get(op, op)}", parts)
 
     def _quantifier(self, term: Term, names: Names) -> str:
         if term.op == "greatest":
             numbers = Many(set, tuple(Branch(*case) for case in f.contenders(term)))
-            return _within("Greatest(", self._value(numbers, names), ")")
+            return enclosed("Greatest(", self._value(numbers, names), ")")
         bound, body = f.opened(term.args[0] if term.op == "not" else term)
+        if term.op == "sum":
+            return enclosed("Sum(", self._set(Branch(bound, f.TRUE, Row(tuple, (body, *bound))), names), ")")
         if body.op == "apply" and body.args == bound and body.data.name in self.roots:
             text, shape = self.roots[body.data.name]
             if isinstance(shape, Entries):
@@ -267,50 +237,17 @@ class Writer:
             return laid_out(f"\\E {ranges} :", self._term(body, names))
         *given, last = f.conjuncts(body)
         sides = [*([f.and_(*given)] if given else []), f.not_(last)]
-        return laid_out(f"\\A {ranges} :", _joined(" =>", [self._operand(x, names, True) for x in sides]))
+        return laid_out(f"\\A {ranges} :", joined(" =>", [self._operand(x, names, True) for x in sides]))
 
     def _read(self, term: Term, args: list[str]) -> str:
-        if term is f.FIRST:
-            return "1"
+        if term is f.FIRST or term.data == f.NUMBERED:
+            return f"Numbered({args[0]})" if args else "1"
         if term is f.COUNT or term.data == f.RANK:
             return args[0] if args else "Cardinality(Procs)"
         if term.data == DEST:
             return f"{args[2]} \\in {self.dests}" if term.args[1] is NUMBER else f"GoesTo({', '.join(args)})"
         path = next(path for path in self.roots if f"{term.data.name}.".startswith(f"{path}."))
-        return _access(term, iter(args), path, *self.roots[path])
-
-
-def _access(read: Term, args: Iterator[str], path: str, text: str, shape: Any) -> str:
-    """The expression for a function of the value `text`, which has this path and shape."""
-    if isinstance(shape, Scalar):
-        return _plus(text, -shape.offset)
-    if isinstance(shape, Vector):
-        return _access(read, args, path, f"{text}[{next(args)}]", shape.item)
-    if isinstance(shape, Fields) and shape.kind is Maybe:  # TLC refuses to compare a number with a string
-        has = f'ToString({text}) # ToString("none")'
-        if read.data.name == f"{path}.test":
-            return has
-        inside = _access(read, args, f"{path}.value", text, shape.parts[1])
-        return f"(IF {has} THEN {inside} ELSE {'FALSE' if read.sort == BOOL else 1})"
-    if isinstance(shape, Fields):
-        for (inner, part), selector in zip(shape.named(path), selectors(shape), strict=True):
-            if f"{read.data.name}.".startswith(f"{inner}."):
-                return _access(read, args, inner, text + selector, part)
-    assert isinstance(shape, Entries)
-    if shape.kind is tuple and read.data.name == f"{path}.ahead":
-        keys = (f" /\\ {x} = {next(args)}" for n in ("m_", "n_") for x in _numbers(shape.item, f"{text}[{n}]"))
-        return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{''.join(keys)}"
-    text = f"Range({text})" if shape.kind in (tuple, sorted) else text
-    entry, tests = "entry" + "_" * path.count(".entry"), list[tuple[str, str]]()
-    if whole := _key(shape.item, entry, args, tests.append):
-        return f"{whole} \\in {text}"
-    matches = " /\\ ".join(f"{left} = {right}" for left, right in tests) or "TRUE"
-    if read.data.name == path:
-        return f"\\E {entry} \\in {text} : {matches}"
-    inside = _access(read, args, f"{path}.entry", entry, beside_keys(shape))
-    if read.sort == BOOL:
-        return f"\\E {entry} \\in {text} : {matches} /\\ {inside}"
-    return f"Greatest({{{inside} : {entry} \\in {{{entry} \\in {text} : {matches}}}}})"
+        return access(term, iter(args), path, *self.roots[path])
 
 
 def _is_plain(value: Value) -> bool:
@@ -319,26 +256,3 @@ def _is_plain(value: Value) -> bool:
     return isinstance(value, Term) or (
         isinstance(value, Row) and value.kind is tuple and all(map(_is_plain, value.items))
     )
-
-
-def _numbers(shape: Shape | None, text: str) -> Iterator[str]:
-    """The expressions for the key of the entry `text`."""
-    if isinstance(shape, Scalar):
-        yield _plus(text, -shape.offset)
-    for part, selector in zip(shape.parts, selectors(shape), strict=True) if isinstance(shape, Fields) else ():
-        yield from _numbers(part, text + selector)
-
-
-def _key(shape: Any, text: str, args: Iterator[str], note: Callable[[tuple[str, str]], None]) -> str | None:
-    """The part `text` of an entry, if it consists of numbers of the key; else None, and its key is noted in pieces."""
-    if isinstance(shape, Scalar):
-        return _plus(next(args), shape.offset)
-    if not isinstance(shape, Fields):
-        return None
-    parts = {text + s: _key(part, text + s, args, note) for s, part in zip(selectors(shape), shape.parts, strict=True)}
-    known = {left: right for left, right in parts.items() if right}
-    if len(known) == len(parts):
-        return _record(shape.kind, list(known.values()))
-    for piece in known.items():
-        note(piece)
-    return None

@@ -13,7 +13,8 @@ from .algorithm import CONTROL, ME, NUMBER, SENDER, TO
 from .protocol import FROM, SIGNAL, Handler, Move, lift_protocol
 from .shapes import Fields, Fixed, Shape, part_of
 from .solver import valid
-from .tla_text import RULE, Named, Verbatim, Writer, is_unchanged, quoted, selectors, variables_of
+from .tla_syntax import quoted, selectors
+from .tla_text import RULE, Named, Verbatim, Writer, is_unchanged, variables_of
 from .values import Branch, Many, Outside
 
 TAKE = r"""(* Process i takes a step; before_ is its past, athand_ has arrived there, net_ stays in transit. *)

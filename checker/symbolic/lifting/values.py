@@ -13,30 +13,13 @@ from typing import Any, NamedTuple
 
 from precede.models import Packet, Signal
 
-from ...errors import SpecificationError
 from . import terms as t
+from .outside import Outside as Outside
 from .terms import BOOL, FALSE, PROCESS, TRUE, Term
+from .texts import Text, same_text, text_if
 
 Value = Any
 SETS = (set, frozenset)
-
-
-class Outside(SpecificationError):
-    """The model uses something that cannot be lifted: `what` it is, what to write `instead`, and where it stands."""
-
-    def __init__(self, what: str, instead: str = "proofs/README.md lists what is understood") -> None:
-        super().__init__(what)
-        self.what, self.instead = what, instead
-        self.place: tuple[str, int] | None = None
-
-    def at(self, place: tuple[str, int]) -> Outside:
-        """This error with a file and a line, unless it has them already."""
-        self.place = self.place or place
-        return self
-
-    def __str__(self) -> str:
-        where = "{}, line {}: ".format(*self.place) if self.place else ""
-        return f"outside the subset: {where}{self.what}; {self.instead}"
 
 
 @dataclass(frozen=True)
@@ -80,6 +63,8 @@ class Many:
     ordered: bool = False
     ascending: bool = False
     """Whether it is a result of `sorted`, so that its items alone determine it."""
+    by_variables: bool = False
+    """Whether it has one branch, whose items come in the ascending order of its variables."""
 
     def at(self, process: Term) -> Value:
         """The item of a vector that belongs to a process."""
@@ -157,8 +142,8 @@ def noun(value: Value) -> str:
         return f"a {name} with one item for each process" if is_vector(value) else f"a {name} of {size}"
     if isinstance(value, Maybe | Truth):
         return f"{noun(value.value)} or None" if isinstance(value, Maybe) else "a value of varying type"
-    if isinstance(value, Transient):
-        return value.noun
+    if isinstance(value, Transient | Text):
+        return "a text" if isinstance(value, Text) else value.noun
     return repr(value) if value is None or isinstance(value, str) else getattr(value, "__name__", type(value).__name__)
 
 
@@ -173,6 +158,8 @@ def mapped(value: Value, change: Callable[[Term], Term]) -> Value:
         return replace(value, branches=tuple(changed))
     if isinstance(value, Maybe):
         return Maybe(change(value.test), mapped(value.value, change))
+    if isinstance(value, Text):
+        return Text(value.words, tuple(map(change, value.tests)))
     if isinstance(value, Transient):
         raise Outside(f"{value.noun} is kept in a collection", "keep numbers, tuples and sets there")
     return Truth(change(value.test)) if isinstance(value, Truth) else value
@@ -240,8 +227,8 @@ def truth(value: Value) -> Term:
         return value.test
     if isinstance(value, Maybe):
         return t.and_(value.test, truth(value.value))
-    if value is None or isinstance(value, str):
-        return t.constant(bool(value))
+    if value is None or isinstance(value, str | Text):
+        return t.not_(same_text(value or "", ""))
     return TRUE if isinstance(value, Row) and not is_sequence(value) else some(value, lambda item: TRUE)
 
 
@@ -260,11 +247,11 @@ def equal(a: Value, b: Value) -> Term:
         return t.or_(both, t.and_(t.not_(has_a), t.not_(has_b)))
     if isinstance(a, Term) and isinstance(b, Term):
         return t.eq(a, b) if a.sort == b.sort else t.eq(number(a), number(b))
-    if isinstance(a, str) and isinstance(b, str):
-        return t.constant(a == b)
+    if isinstance(a, str | Text) and isinstance(b, str | Text):
+        return same_text(a, b)
     if is_a(a, tuple, list) and is_a(b, a.kind) and Row(a.kind, ()) in (a, b):
         return t.not_(t.or_(truth(a), truth(b)))
-    if any(isinstance(x, str) and isinstance(y, Term | Row | Many) for x, y in ((a, b), (b, a))):
+    if any(isinstance(x, str | Text) and isinstance(y, Term | Row | Many) for x, y in ((a, b), (b, a))):
         return FALSE
     rows = isinstance(a, Row) and isinstance(b, Row)
     if rows and (a.kind is b.kind or (issubclass(a.kind, tuple) and issubclass(b.kind, tuple))):
@@ -286,6 +273,8 @@ def merge(test: Term, a: Value, b: Value) -> Value:
         return Maybe(t.ite(test, has_a, has_b), b if a is None else a if b is None else merge(test, a, b))
     if isinstance(a, Term) and isinstance(b, Term) and a.sort == b.sort:
         return t.ite(test, a, b)
+    if isinstance(a, str | Text) and isinstance(b, str | Text):
+        return text_if(test, a, b)
     alike = isinstance(a, Row) and isinstance(b, Row) and a.kind is b.kind and len(a.items) == len(b.items)
     if alike and not (a.items and is_a(a, tuple, list) and all(is_a(x, Packet, Signal) for x in a.items)):
         return Row(a.kind, tuple(merge(test, x, y) for x, y in zip(a.items, b.items, strict=True)))

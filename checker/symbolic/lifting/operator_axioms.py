@@ -1,0 +1,42 @@
+"""What Z3 is told about the operators that it does not know. A question gets only the axioms of those that occur."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from . import terms
+from .terms import COUNT, NUMBERED, ONE, RANK, ZERO, Term, and_, eq, forall, implies, le
+
+
+def axioms_of(term: Term) -> Iterator[Term]:
+    """Formulas about the outermost operator of the term, true for all its arguments."""
+    if term.op == "greatest":
+        yield from _of_each_item(term)
+    elif term.op == "sum":
+        yield from _of_sum(term)
+    elif term.data == NUMBERED:
+        p, x = terms.fresh(terms.PROCESS), terms.fresh(terms.INT)
+        yield forall([p], and_(le(ONE, RANK(p)), le(RANK(p), COUNT)))
+        yield forall([p, x], implies(and_(le(x, RANK(p)), le(RANK(p), x)), eq(NUMBERED(x), p)))
+        yield forall([x], implies(and_(le(ONE, x), le(x, COUNT)), eq(RANK(NUMBERED(x)), x)))
+
+
+def _of_each_item(greatest: Term) -> Iterator[Term]:
+    """The axiom of a maximum again for each item, as in max(f(k) for k in ...): Z3 would not think of trying f(k)."""
+    top = terms.rebuilt(greatest, [terms.fresh(a.sort) for a in greatest.args])
+    (number,), body = terms.opened(top)
+    is_greatest = terms.and_(terms.le(number, top), terms.substitute(body, {number: top}))
+    for case in body.args if body.op == "or" else (body,):
+        bound, test = terms.opened(case) if case.op == "exists" else ((), case)
+        if terms.solve([number], test)[0]:
+            yield terms.forall([number, *top.args, *bound], terms.implies(test, is_greatest))
+
+
+def _of_sum(term: Term) -> Iterator[Term]:
+    """A sum without positive items is not positive, and one without negative items is at least each item."""
+    whole = terms.rebuilt(term, [terms.fresh(a.sort) for a in term.args])
+    bound, item = terms.opened(whole)
+    yield forall(whole.args, implies(forall(bound, le(item, ZERO)), le(whole, ZERO)))
+    yield forall(
+        whole.args, implies(forall(bound, le(ZERO, item)), and_(le(ZERO, whole), forall(bound, le(item, whole))))
+    )

@@ -1,0 +1,75 @@
+"""What is known about the order of a collection's items, and how nested collections pass it on."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import takewhile
+
+from . import terms as t
+from . import values as v
+from .terms import Term
+from .values import Branch, Many, Row, Value
+
+
+def leaves(value: Value) -> Iterator[Value]:
+    """The parts of nested tuples, in the order in which Python compares them."""
+    for part in value.items if v.is_sequence(value) else ():
+        yield from leaves(part)
+    if not v.is_sequence(value):
+        yield value
+
+
+def leading_numbers(value: Value) -> list[Term]:
+    """The numbers with which a value begins. They decide a comparison unless all are equal."""
+    return [v.number(x) for x in takewhile(lambda x: isinstance(x, Term), leaves(value))]
+
+
+def begins_with_variables(found: Sequence[Branch]) -> bool:
+    """Whether there is one branch, and its items are in ascending order if its variables are."""
+    if len(found) != 1 or not (bound := found[0].bound):
+        return False
+    return tuple((t.as_process(x) or t.split(x))[0] for x in leading_numbers(found[0].item)[: len(bound)]) == bound
+
+
+def follows_variables(value: Value) -> bool:
+    """Whether a collection has one branch, whose items come in the ascending order of its variables."""
+    bounds = [b.bound for b in v.branches(value)]
+    return bounds == [()] or (len(bounds) == 1 and (value.vector or value.by_variables))
+
+
+def position(variable: Term) -> Term:
+    """A variable as a number."""
+    return t.RANK(variable) if variable.sort == t.PROCESS else v.number(variable)
+
+
+def last_item(branch: Branch) -> Value:
+    """The item of a branch at the greatest values of its variables; any item if it has none."""
+    solution, test = t.solve(branch.bound, branch.test)
+    item, left = v.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
+    for i, x in enumerate(left):
+        number = t.fresh(t.INT)
+        top = t.greatest(number, t.exists(left[i:], t.and_(test, t.eq(number, position(x)))))
+        value = {x: t.numbered(top) if x.sort == t.PROCESS else v.truth(top) if x.sort == t.BOOL else top}
+        test, item = t.substitute(test, value), v.substitute(item, value)
+    return item
+
+
+def nested(outer: Branch) -> list[Branch]:
+    """The items of all collections that a branch gives."""
+    return [Branch(outer.bound + b.bound, t.and_(outer.test, b.test), b.item) for b in v.branches(outer.item)]
+
+
+def flattened(collections: Value) -> Value:
+    """The items of a collection of collections; their order is kept where it is known."""
+    outer = list(v.branches(collections))
+    if all(isinstance(b.item, Row) for b in outer):
+        if isinstance(collections, Row):
+            return v.pair(*(item for b in outer for item in b.item.items))
+        if collections.vector and len(outer[0].item.items) == 1:
+            return Many(tuple, tuple(nested(outer[0])), vector=True)
+    inner = [list(v.branches(one.item)) for one in outer]
+    if v.is_ordered(collections) and all([b.bound for b in found] in ([], [()]) for found in inner):
+        return Many(tuple, tuple(b._replace(ahead=one.ahead) for one in outer for b in nested(one)), ordered=True)
+    found = tuple(b for one in outer for b in nested(one))
+    in_order = len(found) == len(outer) == 1 and follows_variables(collections) and follows_variables(outer[0].item)
+    return Many(tuple, found, ascending=in_order and begins_with_variables(found), by_variables=in_order)

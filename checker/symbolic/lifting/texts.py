@@ -1,0 +1,52 @@
+"""Texts that depend on the state, such as a mode that is "idle" or "busy". Each is one of a few known words."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from . import terms as t
+from .terms import Term
+
+
+@dataclass(frozen=True)
+class Text:
+    """The first of the `words` whose test holds. The last word needs no test."""
+
+    words: tuple[str, ...]
+    tests: tuple[Term, ...]
+
+
+class Words(tuple[str, ...]):
+    """The kind of the shape of a Text, whose parts are its tests."""
+
+    __slots__ = ()
+
+    def chosen(self, tests: Sequence[object]) -> str:
+        """The word for these values of the tests."""
+        return next(word for word, test in zip(self, (*tests, True), strict=True) if test)
+
+
+def words_of(*texts: str | Text | Words) -> tuple[str, ...]:
+    """The words that any of the texts may be."""
+    each = ((text,) if isinstance(text, str) else text.words if isinstance(text, Text) else text for text in texts)
+    return tuple(sorted({word for words in each for word in words}))
+
+
+def is_word(text: str | Text, word: str) -> Term:
+    """text == word."""
+    if isinstance(text, str) or word not in text.words:
+        return t.constant(text == word)
+    i = text.words.index(word)
+    return t.and_(*map(t.not_, text.tests[:i]), *text.tests[i : i + 1])
+
+
+def same_text(a: str | Text, b: str | Text) -> Term:
+    """a == b."""
+    return t.or_(*(t.and_(is_word(a, word), is_word(b, word)) for word in words_of(a)))
+
+
+def text_if(test: Term, a: str | Text, b: str | Text) -> Text:
+    """a if test else b."""
+    words = words_of(a, b)
+    return Text(words, tuple(t.ite(test, is_word(a, word), is_word(b, word)) for word in words[:-1]))

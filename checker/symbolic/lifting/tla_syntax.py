@@ -1,0 +1,113 @@
+"""Pieces of TLA+ text: their layout, and the expressions that read a part of a stored value."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator, Sequence
+from textwrap import indent
+from typing import Any
+
+from .shapes import Entries, Fields, Scalar, Shape, Vector, beside_keys, field_names
+from .terms import BOOL, Term
+from .texts import Words
+from .values import Maybe
+
+WIDTH = 72
+
+
+def quoted(text: str | None) -> str:
+    """A text, or None, as a string of TLA+."""
+    return json.dumps("none" if text is None else text)
+
+
+def laid_out(head: str, *parts: str, tail: str = "", by: str = "  ") -> str:
+    """The parts after the head: on one line if that is short, and else indented below it."""
+    line = " ".join((head, *parts)) + tail
+    return (
+        line if len(line) <= WIDTH and "\n" not in line else "\n".join((head, *(indent(p, by) for p in parts))) + tail
+    )
+
+
+def enclosed(left: str, text: str, right: str) -> str:
+    """The text between two signs, with its lines aligned."""
+    return left + text.replace("\n", "\n" + " " * len(left)) + right
+
+
+def joined(sign: str, parts: Sequence[str]) -> str:
+    """The sign ends a line, because TLA+ reads one that begins a line as the bullet of a list."""
+    return laid_out(*(part + sign for part in parts[:-1]), parts[-1], by="") if parts else ""
+
+
+def record(kind: Any, parts: Sequence[str]) -> str:
+    """A record, or a tuple if the kind has no named fields."""
+    if names := field_names(kind):
+        return enclosed("[", joined(",", [laid_out(f"{n} |->", x) for n, x in zip(names, parts, strict=True)]), "]")
+    return enclosed("<<", joined(",", parts), ">>")
+
+
+def selectors(shape: Fields) -> list[str]:
+    """What follows a tuple or a record to select each of its parts."""
+    return [f".{name}" for name in field_names(shape.kind)] or [f"[{i + 1}]" for i in range(len(shape.parts))]
+
+
+def plus(text: str, offset: int) -> str:
+    """text + offset."""
+    return f"({text} {'+' if offset > 0 else '-'} {abs(offset)})" if offset else text
+
+
+def access(read: Term, args: Iterator[str], path: str, text: str, shape: Any) -> str:
+    """The expression for a function of the value `text`, which has this path and shape."""
+    if isinstance(shape, Scalar):
+        return plus(text, -shape.offset)
+    if isinstance(shape, Vector):
+        return access(read, args, path, f"{text}[{next(args)}]", shape.item)
+    if isinstance(shape, Fields) and shape.kind is Maybe:  # TLC refuses to compare a number with a string
+        has = f'ToString({text}) # ToString("none")'
+        if read.data.name == f"{path}.test":
+            return has
+        inside = access(read, args, f"{path}.value", text, shape.parts[1])
+        return f"(IF {has} THEN {inside} ELSE {'FALSE' if read.sort == BOOL else 1})"
+    if isinstance(shape, Fields) and isinstance(shape.kind, Words):
+        return f"{text} = {quoted(shape.kind[int(read.data.name.rpartition('.')[2])])}"
+    if isinstance(shape, Fields):
+        for (inner, part), selector in zip(shape.named(path), selectors(shape), strict=True):
+            if f"{read.data.name}.".startswith(f"{inner}."):
+                return access(read, args, inner, text + selector, part)
+    assert isinstance(shape, Entries)
+    if shape.kind is tuple and read.data.name == f"{path}.ahead":
+        keys = (f" /\\ {x} = {next(args)}" for n in ("m_", "n_") for x in key_numbers(shape.item, f"{text}[{n}]"))
+        return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{''.join(keys)}"
+    text = f"Range({text})" if shape.kind in (tuple, sorted) else text
+    entry, tests = "entry" + "_" * path.count(".entry"), list[tuple[str, str]]()
+    if whole := _key(shape.item, entry, args, tests.append):
+        return f"{whole} \\in {text}"
+    matches = " /\\ ".join(f"{left} = {right}" for left, right in tests) or "TRUE"
+    if read.data.name == path:
+        return f"\\E {entry} \\in {text} : {matches}"
+    inside = access(read, args, f"{path}.entry", entry, beside_keys(shape))
+    if read.sort == BOOL:
+        return f"\\E {entry} \\in {text} : {matches} /\\ {inside}"
+    return f"Greatest({{{inside} : {entry} \\in {{{entry} \\in {text} : {matches}}}}})"
+
+
+def key_numbers(shape: Shape | None, text: str) -> Iterator[str]:
+    """The expressions for the key of the entry `text`."""
+    if isinstance(shape, Scalar):
+        yield plus(text, -shape.offset)
+    for part, selector in zip(shape.parts, selectors(shape), strict=True) if isinstance(shape, Fields) else ():
+        yield from key_numbers(part, text + selector)
+
+
+def _key(shape: Any, text: str, args: Iterator[str], note: Callable[[tuple[str, str]], None]) -> str | None:
+    """The part `text` of an entry, if it consists of numbers of the key; else None, and its key is noted in pieces."""
+    if isinstance(shape, Scalar):
+        return plus(next(args), shape.offset)
+    if not isinstance(shape, Fields):
+        return None
+    parts = {text + s: _key(part, text + s, args, note) for s, part in zip(selectors(shape), shape.parts, strict=True)}
+    known = {left: right for left, right in parts.items() if right}
+    if len(known) == len(parts):
+        return record(shape.kind, list(known.values()))
+    for piece in known.items():
+        note(piece)
+    return None
