@@ -9,7 +9,7 @@ from copy import copy
 from dataclasses import replace
 from itertools import product
 from random import Random
-from typing import Any
+from typing import Any, Self, TypeVar
 
 from precede.models import Message, Packet, Signal, Step
 
@@ -20,7 +20,7 @@ from ...loading import LoadedModel
 from ...result import Event, InternalEvent, ReceiveEvent, SendEvent
 from ...run import Run, StepTaken, Transit
 from ..lifting import terms as f
-from ..lifting.algorithm import CONTROL, DEST, STATE
+from ..lifting.algorithm import CONTROL, DEST, ME, STATE
 from ..lifting.arrays import Situations
 from ..lifting.concrete import Reader, fits, integers_of, key_of, tabulate
 from ..lifting.evaluation import Tables, World
@@ -40,6 +40,8 @@ RUNS = (*COMPARED, *((3, 9), (4, 10), (4, 8)) * 14)
 MOST_STEPS = 150
 ONE_BY_ONE = "let each step of `internal` handle one message, or use `precede check`"
 INSTEAD = dict.fromkeys((ONE_DELIVERY, OF_PACKET, ONE_TURN), ONE_BY_ONE)
+Result = tuple[Any, frozenset[tuple[Packet | Signal, int]], tuple[Message, ...]]
+"""A step without the order of its packets: the state, each packet with its count, and the deliveries."""
 
 
 class _Overtaking(Run):
@@ -59,7 +61,7 @@ class Observed:
         bounds = replace(bounds, channel="unordered") if self.meets else bounds
         self.run, self.protocol, self.history = kind(ModelCalls(loaded, bounds), bounds), protocol, Tables()
 
-    def copied(self) -> Observed:
+    def copied(self) -> Self:
         """The same state, to be continued in another way."""
         other = copy(self)
         other.run = run = copy(self.run)
@@ -150,6 +152,13 @@ class Observed:
         world.variables |= {FROM: about.packet.sender} if isinstance(about, Transit) else {}
         return world
 
+    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[Result], samples: Samples) -> bool:
+        """Whether the formulas of a call give the steps that Python gave."""
+        return steps_of(self.protocol, handler, self.world(p, about, tuple(wanted)), samples) == wanted
+
+
+AnyObserved = TypeVar("AnyObserved", bound=Observed)
+
 
 def _require(holds: bool, text: str, place: tuple[str, int]) -> None:
     if not holds:
@@ -167,9 +176,15 @@ def every_state(
     loaded: LoadedModel, protocol: Protocol, bounds: Bounds, tick: Callable[[str], None]
 ) -> Iterator[Situations]:
     """All global states within the bound, level by level."""
-    level, seen = [Observed(loaded, protocol, bounds)], set[object]()
-    while level:
+    for level in levels(Observed(loaded, protocol, bounds), tick):
         yield situations(bounds.processes, [one.tables() for one in level])
+
+
+def levels(start: AnyObserved, tick: Callable[[str], None]) -> Iterator[list[AnyObserved]]:
+    """A shortest run to each global state within the bound, level by level."""
+    level, seen = [start], set[object]()
+    while level:
+        yield level
         before, level = level, []
         for one in before:
             tick(f"judging the invariant: {len(seen):,} global states")
@@ -221,7 +236,7 @@ def sample_protocol(
         observed = Observed(loaded, protocol, replace(bounds, processes=processes, sends=sends, sends_per_process=None))
         run, schedule, compares = observed.run, list[Event](), seed < len(COMPARED)
         for p in run.processes if compares else ():
-            _compare(observed, protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
+            compare(observed, protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
         states[processes].append(observed.tables())
         samples.worlds[STATE].append(world_of(protocol, processes, (1, run.states[1], run.pasts[1])))
         for event in random_events(observed, seed):
@@ -233,7 +248,7 @@ def sample_protocol(
                     samples.violations.setdefault(name, (run.bounds, tuple(schedule)))
                 break
             if compares:
-                _compare_calls(before, taken, p, samples)
+                compare_calls(before, taken, p, samples)
             states[processes].append(observed.tables())
             if seed < len(RUNS) // 2:
                 samples.worlds[STATE].append(world_of(protocol, processes, (p, run.states[p], run.pasts[p])))
@@ -254,7 +269,7 @@ def sample_protocol(
     return samples
 
 
-def _compare_calls(before: Observed, taken: StepTaken, p: int, samples: Samples) -> None:
+def compare_calls(before: Observed, taken: StepTaken, p: int, samples: Samples) -> None:
     """Compare the call that gave this step, and the calls at its process that give none."""
     run, state = before.run, before.run.states[p]
     dests = taken.event.dests if isinstance(taken.event, SendEvent) else run.bounds.destination_sets(p)[-1]
@@ -270,7 +285,7 @@ def _compare_calls(before: Observed, taken: StepTaken, p: int, samples: Samples)
     for name, about, steps in calls:
         if not steps or about == (taken.taken or taken.message):
             handler = before.protocol.handler(name) if name else before.handler(None, about)
-            _compare(before, handler, p, about, steps, samples)
+            compare(before, handler, p, about, steps, samples)
 
 
 def bindings(world: World, bound: Sequence[Term], test: Term) -> Iterator[None]:
@@ -281,13 +296,15 @@ def bindings(world: World, bound: Sequence[Term], test: Term) -> Iterator[None]:
             yield
 
 
-def _compare(observed: Observed, handler: Handler, p: int, about: Any, steps: Sequence[Step], samples: Samples) -> None:
-    """Hold the steps that Python gave against those of the formulas, but for the order of their packets."""
-    protocol, found = observed.protocol, set()
-    world = observed.world(p, about, tuple(step[:2] for step in steps))
+def _choose(handler: Handler, world: World) -> None:
     for choice in handler.choices:
         next(bindings(world, choice.names, choice.formula), None)
-    given = set(world.variables)
+
+
+def steps_of(protocol: Protocol, handler: Handler, world: World, samples: Samples) -> set[Result]:
+    """The steps that the formulas of a handler give in the world of one call."""
+    p, found = world.variables[ME], set()
+    _choose(handler, world)
 
     def read(cells: list[Cell], shape: Any, path: str) -> Any:
         reader = Reader({cell.symbol: cell.value for cell in cells}, world)
@@ -310,7 +327,15 @@ def _compare(observed: Observed, handler: Handler, p: int, about: Any, steps: Se
             )
             delivered = tuple(message(*x.item.items) for x in move.deliveries for _ in bindings(world, *x[:2]))
             found.add((read(move.cells, protocol.state, STATE), frozenset(packets.items()), delivered))
-    if found != {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}:
+    return found
+
+
+def compare(observed: Observed, handler: Handler, p: int, about: Any, steps: Sequence[Step], samples: Samples) -> None:
+    """Hold the steps that Python gave against those of the formulas, but for the order of their packets."""
+    wanted = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
+    if not observed.agrees(handler, p, about, wanted, samples):
+        _choose(handler, world := observed.world(p, about, tuple(wanted)))
+        given = set(world.variables)
         for formula, text, place in handler.obligations:
             _require(world.value(f.forall([x for x in formula.free if x not in given], formula)), text, place)
         raise differing(handler.name, observed.run.states[p]).at(handler.place)

@@ -121,7 +121,9 @@ class Protocol:
         return len(self.signals) - 1
 
 
-class _Run(Interpreter):
+class MethodRun(Interpreter):
+    """The interpreter for one method of a model under a load."""
+
     def __init__(self, load: str, place: tuple[str, int]) -> None:
         super().__init__()
         self.load, self.place, self.choices = load, place, Choices((ME, SENDER, NUMBER, FROM))
@@ -133,8 +135,12 @@ class _Run(Interpreter):
                 return t.ONE
         return super()._len(value)
 
+    def split(self, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
+        """The handler with this run. A subclass may move parts of the handler's steps into further handlers."""
+        return [(handler, self)]
 
-def lift_protocol(model: Model, load: str) -> Protocol:
+
+def lift_protocol(model: Model, load: str, interpreter: type[MethodRun] = MethodRun) -> Protocol:
     """The formulas of a model under a load. Raises Outside, with the file and the line of what is not understood."""
     require_causal_steps(model)
     found = Protocol()
@@ -142,11 +148,13 @@ def lift_protocol(model: Model, load: str) -> Protocol:
         before, runs, errors = (found.state, found.control, list(found.signals), found.relays), [], []
         for name, kind in _methods(found):
             handler = Handler(name, kind, place_of(getattr(model, name)))
-            runs.append((handler, run := _Run(load, handler.place)))
+            run = interpreter(load, handler.place)
             try:
                 with located(handler.place):
                     handler.moves = list(_moves(run, model, handler, found))
-                    _widen(found, handler.moves)
+                    for part in run.split(handler, found):
+                        runs.append(part)
+                        _widen(found, part[0].moves)
             except Outside as error:
                 if name == "start":
                     raise
