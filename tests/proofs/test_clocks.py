@@ -10,7 +10,7 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.history import Past, Sent, required_on_copy
-from precede.checker.symbolic.induction import clocks, meanings
+from precede.checker.symbolic.induction import clocks, group_counters, meanings
 from precede.checker.symbolic.lifting import terms as f
 from precede.checker.symbolic.lifting.algorithm import DEST, ME, NUMBER, SENDER, TO
 from precede.checker.symbolic.lifting.evaluation import World
@@ -66,7 +66,12 @@ def random_run(bounds, chance):
 @pytest.mark.parametrize("load", ["unicast", "multicast", "broadcast"])
 @pytest.mark.parametrize("runs", [3, pytest.param(150, marks=pytest.mark.sweep)])
 def test_the_axioms_and_the_steps_are_true_of_random_runs(load, runs):
-    answers, axioms = set(), {step: clocks.axioms(step, load) for step in ("send", "receive")}
+    answers, axioms = (
+        set(),
+        {step: clocks.axioms(step, load) + group_counters.axioms(step) for step in ("send", "receive")},
+    )
+    timeless = group_counters.axioms("start")
+    axioms = {step: [x for x in some if x not in timeless] for step, some in axioms.items()}
     for seed in range(runs):
         bounds = Bounds((3, 4, 2, 5)[seed % 4], 8 + seed % 5, dests=load)
         situations, sent, top = random_run(bounds, Random(seed))
@@ -78,7 +83,10 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, runs):
             clocks.LATEST: {at: max(found, default=0) for at, found in going.items()},
             clocks.AMOUNT: {at: len(found) for at, found in going.items()},
             clocks.CLOCK: {(q, n, e): count(e, sent[q, n].past) for q, n, e in places},
+            **group_counters.tables_of(s.message for s in sent.values()),
         }
+        world = World(bounds.processes, numbers, tables, {})
+        assert all(map(world.value, timeless))
         for step, p, past, s in situations:
             tables |= zip(clocks.OF_STATE, counters(past, p, everyone), strict=True)
             tables |= zip(clocks.OF_COPY, counters(s.past, s.id[0], everyone), strict=True)

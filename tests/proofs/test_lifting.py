@@ -11,7 +11,9 @@ from precede.checker.symbolic.lifting import shapes
 from precede.checker.symbolic.lifting import terms as f
 from precede.checker.symbolic.lifting.concrete import Reader, tabulate
 from precede.checker.symbolic.lifting.evaluation import World
+from precede.checker.symbolic.lifting.groups import group
 from precede.checker.symbolic.lifting.loops import Interpreter
+from precede.checker.symbolic.lifting.operator_axioms import axioms_of
 from precede.checker.symbolic.lifting.shapes import Entries, Fields, Fixed, Scalar, Vector
 from precede.checker.symbolic.lifting.solver import decide, valid
 from precede.checker.symbolic.lifting.values import Outside
@@ -91,6 +93,7 @@ UNDERSTOOD = [
     " case [k, _, _]: y = 8\n case k, _: y = k\nreturn y",
     "x = 'a' if i in D else 'b' if j in D else ''\nreturn x, x == 'b', x in ('a', 'c'), bool(x), {'a': 1}.get(x, 0)",
     "return tuple('a' if x else None if y else 'b' for x, y in zip(V, W))",
+    "T = {D: 1}\nT[D | {i}] = 2\nreturn frozenset(T.items()), T.get(D - {j}, 0), frozenset({D, frozenset({i, j})})",
 ]
 MAY_FAIL = [
     "return V[i]",
@@ -226,3 +229,15 @@ def test_z3_reads_the_operators_as_python_does():
     assert valid(f.implies(member(x), f.and_(member(top), f.le(x, top))))
     assert decide((), member(top), work=10**5).follows is False
     assert decide((), f.implies(member(x), member(top)), work=1).follows is None
+
+
+def test_the_axioms_of_sums_groups_and_numbers_are_true_of_random_values():
+    p, q, x = f.fresh(f.PROCESS), f.fresh(f.PROCESS), f.fresh(f.INT)
+    M, chance = f.Symbol("M", (f.PROCESS, f.PROCESS), f.INT), Random(0)
+    test = f.lt(x, M(p, q))
+    operators = [f.total([p], M(p, q)), f.total([p], f.ite(test, f.ONE, f.ZERO)), f.numbered(x), group(p, test)]
+    axioms = [axiom for term in operators for axiom in axioms_of(term)]
+    assert len(axioms) == 9
+    for n in (1, 2, 3, 4) * 10:
+        table = {at: chance.randint(-1, 2) for at in product(range(1, n + 1), repeat=2)}
+        assert all(map(World(n, range(-2, 6), {M: table}, {}).value, axioms))

@@ -3,13 +3,14 @@
 import pytest
 
 import provable_counters
+import provable_groups
 import provable_sets
 from precede import prove
 from precede.models import Model
 
 FORMS = {
     name: form
-    for name, form in (vars(provable_counters) | vars(provable_sets)).items()
+    for name, form in (vars(provable_counters) | vars(provable_sets) | vars(provable_groups)).items()
     if isinstance(form, type) and issubclass(form, Model) and form.start is not Model.start
 }
 

@@ -15,8 +15,9 @@ from itertools import product
 from ...bounds import Bounds
 from ..lifting import terms as f
 from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, Algorithm
+from ..lifting.groups import group_of
 from ..lifting.terms import Term
-from . import clocks
+from . import clocks, group_counters
 from .guesses import Fact
 
 SYSTEM = "system"
@@ -83,7 +84,8 @@ class Theory(ABC):
         """The axioms of the step, but only those about the functions that occur."""
         step = "receive" if condition.has_copy else "relay" if condition.in_passing else condition.step
         symbols |= {DEST, f.COUNT.data, *(clocks.symbols_of(holder)[0] for holder in (STATE, CONTROL))}
-        return [x for x in self._axioms(step, self.load) if x.symbols <= symbols]
+        symbols |= {group_counters.LATEST_IN} if group_counters.AMOUNT_IN in symbols else set()
+        return [x for x in (*self._axioms(step, self.load), *group_counters.axioms(step)) if x.symbols <= symbols]
 
     def under_load(self, term: Term) -> Term:
         """The term, simplified if every message is a broadcast."""
@@ -148,8 +150,14 @@ def _directions(formula: Term) -> tuple[Term, ...]:
 def mentions(symbols: frozenset[f.Symbol], k: Term, t: Term) -> Iterator[Term]:
     """Formulas that say nothing, and lead Z3 to look whether the algorithm's sets have the message k.t."""
     for symbol in sorted(symbols):
-        if symbol.takes.count(f.INT) == 1 and f.BOOL not in symbol.takes:
-            for args in product(*((t,) if sort == f.INT else (k, ME) for sort in symbol.takes)):
+        if 1 in map(symbol.takes.count, (f.INT, f.GROUP)) and f.BOOL not in symbol.takes:
+            count = group_counters.AMOUNT_IN(k, clocks.OF_COPY.known(k), group_of(k, t))
+            options = {
+                f.INT: (t, count) if f.GROUP in symbol.takes else (t,),
+                f.PROCESS: (k, ME),
+                f.GROUP: (group_of(k, t),),
+            }
+            for args in product(*(options[sort] for sort in symbol.takes)):
                 yield f.eq(f.fresh(symbol.sort), symbol(*args))
 
 

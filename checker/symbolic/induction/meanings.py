@@ -10,18 +10,20 @@ from typing import NamedTuple
 
 from ..lifting import terms as f
 from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ..lifting.groups import MEMBER
 from ..lifting.shapes import Entries, Fields, Fixed, Scalar, Shape, Vector, beside_keys, field_names
 from ..lifting.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, not_, or_
 from ..lifting.texts import Words
 from ..lifting.values import Maybe
 from .clocks import AMOUNT, CLOCK, OF_COPY, OF_STATE, larger, within
+from .group_counters import AMOUNT_IN, LATEST_IN
 
 ROLES = {STATE: {ME: "this process"}, CONTROL: {SENDER: "the sender", TO: "the receiver"}}
 CUTS = {
     STATE: {"known": OF_STATE},
     CONTROL: {"earlier": OF_COPY, "earlier or present": OF_COPY.after_send(SENDER)},
 }
-LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc"}
+LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc", f.GROUP: "gh"}
 
 
 @dataclass(frozen=True)
@@ -70,7 +72,8 @@ def slots(shape: Shape, path: str, text: str, takes: tuple[str, ...] = (), prese
     elif isinstance(shape, Fields):
         names = [f"{text}.{name}".removeprefix("state.") for name in field_names(shape.kind)]
         names = [f"`{text} is not None`", text] if shape.kind is Maybe else names
-        names = [f"`{text} == {word!r}`" for word in shape.kind] if isinstance(shape.kind, Words) else names
+        if isinstance(shape.kind, Words):  # braces would be taken for the places of variables
+            names = [f"`{text} == {word!r}`".replace("{", "<").replace("}", ">") for word in shape.kind]
         alone = path.endswith(".entry") and sum(not _is_blank(part) for part in shape.parts) == 1
         for i, (inner, part) in enumerate(shape.named(path)):
             yield from slots(part, inner, names[i] if names else text if alone else f"{text}[{i}]", takes, present)
@@ -112,6 +115,11 @@ def numbers(slot: Slot, load: str) -> Iterator[Meaning]:
     """What a number may equal, or be bounded by; the simplest come first."""
     yield Meaning(f.ZERO, "0")
     cuts = CUTS[slot.holder].items()
+    for (g, G), (known, cut), (k, K) in product(slot.axes(f.GROUP).items(), cuts, slot.processes.items()):
+        yield Meaning(AMOUNT_IN(k, cut.known(k), g), f"the count of {known} messages of {K} in the group {G}")
+        yield Meaning(
+            LATEST_IN(k, cut.known(k), g), f"the number of the latest {known} message of {K} in the group {G}"
+        )
     for (known, cut), (k, K) in product(cuts, slot.processes.items()):
         yield Meaning(cut.known(k), f"the count of {known} messages of {K}")
     for (known, cut), ((k, K), (d, D)) in product(cuts, permutations(slot.processes.items(), 2)):
@@ -159,6 +167,14 @@ def truths(slot: Slot, load: str) -> Iterator[Meaning]:
     """What may follow from an entry of a set, or make it necessary."""
     yield Meaning(f.FALSE, "never")
     yield Meaning(f.TRUE, "always")
+    for g, G in slot.axes(f.GROUP).items():
+        p, q = f.fresh(PROCESS), f.fresh(PROCESS)
+        two = exists([p, q], and_(MEMBER(g, p), MEMBER(g, q), not_(eq(p, q))))
+        yield Meaning(two, f"the group {G} has two members or more")
+        yield Meaning(exists([p], MEMBER(g, p)), f"the group {G} has a member")
+        for known, cut in CUTS[slot.holder].items():
+            used = exists([p], le(f.ONE, LATEST_IN(p, cut.known(p), g)))
+            yield Meaning(used, f"some {known} message is in the group {G}")
     senders = slot.processes if len(slot.axes(PROCESS)) < 2 else slot.axes(PROCESS)
     messages = [(k, t, f"{K}.{T}" if len(K) == 1 else f"message {T} of {K}")
                 for t, T in slot.axes(INT).items() for k, K in senders.items()]  # fmt: skip

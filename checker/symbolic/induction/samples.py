@@ -21,8 +21,10 @@ from ..lifting.arrays import Situations
 from ..lifting.concrete import Reader, tabulate
 from ..lifting.evaluation import Tables, World
 from ..lifting.protocol import Protocol
+from ..lifting.shape_types import has_groups
 from ..lifting.terms import INT, Term, forall
 from ..lifting.values import Outside
+from . import group_counters
 from .clocks import AMOUNT, CLOCK, LATEST, symbols_of
 
 COMPARED = ((2, 6), *((3, 9), (4, 10)) * 4, (5, 10), (6, 8))
@@ -62,6 +64,8 @@ def world_of(
             tables[CLOCK][k, t, d] = before.get((d,), 0)
             tables[LATEST][k, t, d] = t if d in dests else tables[LATEST].get((k, t - 1, d), 0)
             tables[AMOUNT][k, t, d] = tables[AMOUNT].get((k, t - 1, d), 0) + (d in dests)
+    if has_groups(algorithm.state, algorithm.control):
+        tables |= group_counters.tables_of(pasts)
     return World(processes, sorted({0} | numbers_in(tables) | numbers_in(results or {})), tables, variables)
 
 

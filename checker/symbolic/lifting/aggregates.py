@@ -12,7 +12,7 @@ from . import values as v
 from .operators import Operators
 from .sequences import begins_with_variables, flattened, follows_variables, leading_numbers, leaves, position
 from .terms import Term
-from .values import SETS, Branch, Many, Outside, Row, Value
+from .values import Branch, Many, Outside, Row, Value
 
 MISSING = object()
 LAST = t.constant(-1)
@@ -64,7 +64,7 @@ class Aggregates(Operators):
             return super().compared(op, a, b)
         found = super().compared(op, self._size(a, b), self._size(b, a))
         A, B = self._counted.get(a), self._counted.get(b)
-        if _has_processes(A) and _has_processes(B):
+        if v.has_processes(A) and v.has_processes(B):
             return t.ite(t.or_(v.subset(A, B), v.subset(B, A)), super().compared(op, A, B), found)
         return found
 
@@ -76,7 +76,7 @@ class Aggregates(Operators):
             return v.number(v.truth(items))
         if other is t.ONE:
             return t.ite(v.several(list(v.branches(self.items(items)))), t.constant(2), v.number(v.truth(items)))
-        if other in (t.COUNT, t.shifted(t.COUNT, -1)) and _has_processes(items):
+        if other in (t.COUNT, t.shifted(t.COUNT, -1)) and v.has_processes(items):
             absent = self.binary(ast.Sub, self.set_of(v.vector(tuple, lambda p: t.RANK(p))), items)
             return t.arithmetic("-", t.COUNT, self._size(self._len(absent), t.ZERO if other is t.COUNT else t.ONE))
         return size
@@ -152,10 +152,6 @@ class Aggregates(Operators):
 def _is_sorted(value: Value) -> bool:
     known = isinstance(value, Many) and not value.ordered and (value.ascending or value.by_variables or value.vector)
     return known and value.kind in (tuple, list)
-
-
-def _has_processes(value: Value) -> bool:
-    return v.is_a(value, *SETS) and all(isinstance(b.item, Term) and b.item.data == t.RANK for b in value.branches)
 
 
 def _is_integer(value: Value) -> bool:

@@ -12,18 +12,17 @@ from precede.models import Message, Model, Packet, Step
 from . import shapes
 from . import terms as t
 from . import values as v
+from .groups import DEST as DEST
 from .loops import Interpreter
 from .operators import Obligation
 from .shapes import Cell, Shape
 from .solver import valid
-from .terms import BOOL, INT, PROCESS, RANK, Symbol, Term
+from .terms import INT, PROCESS, RANK, Term
 from .values import Branch, Many, Outside, Row, Value
 
 ME, SENDER, TO = (t.variable(name, PROCESS) for name in ("me", "sender", "to"))
 NUMBER = t.variable("number", INT)
 """ME takes the step. A copy is that of message NUMBER of SENDER to TO. ME is the sender, or else the destination."""
-DEST = Symbol("dest", (PROCESS, INT, PROCESS), BOOL)
-"""dest(k, t, d): message t of process k goes to d."""
 STATE, CONTROL = "state", "control"
 METHODS = ("start", "send", "receive")
 
@@ -97,8 +96,8 @@ def lift(model: Model) -> Algorithm:
             run.place = action.place
             with located(action.place):
                 _interpret(run, model, action, state, control)
-                state = shapes.join(state, shapes.shape_of(action.state, (RANK(ME), t.shifted(RANK(ME), -1), t.COUNT)))
-                control = shapes.join(control, shapes.shape_of(action.control)) if name == "send" else control
+                state = shapes.widened(state, action.state, (RANK(ME), t.shifted(RANK(ME), -1), t.COUNT))
+                control = shapes.widened(control, action.control) if name == "send" else control
                 if shapes.has_queue(state) or shapes.has_queue(control):
                     raise Outside("a tuple of varying length is stored", shapes.STORABLE)
             actions.append((action, run))

@@ -6,8 +6,10 @@ from itertools import combinations, product
 from typing import Any
 
 from .evaluation import Tables, World
+from .groups import bits, members
+from .shape_types import AnyOrder
 from .shapes import Entries, Fields, Fixed, Scalar, Shape, Vector, ahead_in, beside_keys, field_names
-from .terms import BOOL, PROCESS, Definitions, Symbol, Term
+from .terms import BOOL, GROUP, PROCESS, Definitions, Symbol, Term
 from .texts import Words
 from .values import Maybe
 
@@ -70,7 +72,8 @@ def integers_of(value: Any) -> set[int]:
 
 def key_of(shape: Entries, item: Any) -> At:
     """The numbers that identify an entry."""
-    return tuple((_part(item, place) - scalar.offset, scalar.sort) for place, scalar in shape.keys().items())
+    found = ((_part(item, place), scalar) for place, scalar in shape.keys().items())
+    return tuple((bits(x) if scalar.sort == GROUP else x - scalar.offset, scalar.sort) for x, scalar in found)
 
 
 def _part(value: Any, place: tuple[int, ...]) -> Any:
@@ -93,6 +96,8 @@ class Reader:
         """The value of this shape whose functions are named by `path`; `key` yields the numbers of an entry's key."""
         if isinstance(shape, Fixed):
             return self.world.value(shape.value) if isinstance(shape.value, Term) else shape.value
+        if shape == Scalar(GROUP):
+            return members(next(key))
         if isinstance(shape, Scalar):
             return (next(key) if key else self._cell(path, at)) + shape.offset
         if isinstance(shape, Fields) and shape.kind is Maybe:
@@ -106,9 +111,11 @@ class Reader:
         if isinstance(shape, Vector):
             return shape.kind(self.read(shape.item, path, (*at, p)) for p in self.world.domains[PROCESS])
         if shape.item is None:
-            return () if shape.kind in (tuple, sorted) else frozenset()
+            return () if shape.kind in (tuple, sorted, AnyOrder) else frozenset()
         keys = product(*(self.world.domains[scalar.sort] for scalar in shape.keys().values()))
         found = {x: self.read(shape.item, f"{path}.entry", at + x, iter(x)) for x in keys if self._cell(path, at + x)}
+        if shape.kind is AnyOrder:
+            return AnyOrder(found.values())
         if shape.kind is not tuple:
             return tuple(sorted(found.values())) if shape.kind is sorted else frozenset(found.values())
         places = {sum(bool(self._cell(ahead_in(shape, path).name, x + y)) for x in found): y for y in found}

@@ -8,7 +8,23 @@ from functools import lru_cache
 from itertools import product
 from typing import Any
 
-from .terms import BOOL, COUNT, FIRST, INT, NUMBERED, PROCESS, RANK, TRUE, Binder, Symbol, Term, contenders, rebuilt
+from .groups import MEMBER, bits
+from .terms import (
+    BOOL,
+    COUNT,
+    FIRST,
+    GROUP,
+    INT,
+    NUMBERED,
+    PROCESS,
+    RANK,
+    TRUE,
+    Binder,
+    Symbol,
+    Term,
+    contenders,
+    rebuilt,
+)
 
 Tables = dict[Symbol, dict[tuple[int, ...], int]]
 """The values of functions by their arguments; a missing value is 0 or False."""
@@ -17,7 +33,7 @@ OPERATORS = {
     "+": operator.add, "-": operator.sub, "*": operator.mul, "div": operator.floordiv, "mod": operator.mod,
     "max": max, "min": min, "=": operator.eq, "<=": operator.le,
 }  # fmt: skip
-_COMBINED: dict[str, Any] = {"exists": any, "sum": sum, "greatest": lambda items: max(items, default=0)}
+_COMBINED: dict[str, Any] = {"exists": any, "sum": sum, "group": bits, "greatest": lambda items: max(items, default=0)}
 _EMPTY: dict[tuple[int, ...], int] = {}
 
 
@@ -27,6 +43,7 @@ class World:
     def __init__(self, processes: int, numbers: Sequence[int], tables: Tables, variables: Mapping[Term, int]) -> None:
         everyone = range(1, processes + 1)
         self.domains: dict[str, Sequence[int]] = {PROCESS: everyone, INT: numbers, BOOL: (False, True)}
+        self.domains[GROUP] = range(2**processes)
         self.tables: Tables = {**tables, RANK: {(p,): p for p in everyone}, COUNT.data: {(): processes}}
         self.tables[FIRST.data] = {(): 1}
         self.variables = dict(variables)
@@ -48,6 +65,8 @@ def compiled(term: Term) -> Compiled:
         return lambda w, v: data
     if op == "var":
         return lambda w, v: v[term]
+    if data == MEMBER:
+        return lambda w, v: bool(parts[0](w, v) >> (parts[1](w, v) - 1) & 1)
     if data == NUMBERED:
         return lambda w, v: x if (x := parts[0](w, v)) in w.domains[PROCESS] else 1
     if op == "apply":
@@ -77,7 +96,8 @@ def _junction(op: str, parts: list[Compiled]) -> Compiled:
 
 def _quantifier(term: Term, parts: list[Compiled]) -> Compiled:
     op, binder = term.op, term.data
-    whole = (binder.bound, binder.body, TRUE) if op == "exists" else (binder.bound, TRUE, binder.body)
+    whole = (binder.bound, TRUE, binder.body) if op == "sum" else (binder.bound, binder.body, TRUE)
+    whole = (*whole[:2], binder.bound[0]) if op == "group" else whole
     found = contenders(rebuilt(term, binder.params)) if op == "greatest" else [whole]
     cases = [((*binder.params, *bound), bound, compiled(test), compiled(item)) for bound, test, item in found]
 

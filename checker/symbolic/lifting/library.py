@@ -72,6 +72,7 @@ class Library(Aggregates):
             iter: lambda x, /: self.once(self.items(x)), next: self._next, cast: lambda kind, x, /: x,
             filter: self._filter, itertools.chain: lambda *parts: self._chain(v.pair(*map(self.items, parts))),
             vars(itertools.chain)["from_iterable"]: self._chain, vars(dict)["fromkeys"]: self._from_keys,
+            itertools.combinations: self._combinations,
             itertools.product: self._product, print: lambda *args, **keywords: None,
             sum: self._sum, reduce: lambda *args: self.call(_reduced, list(args), {}), getattr: self._getattr,
             operator.add: partial(self.binary, ast.Add), operator.or_: partial(self.binary, ast.BitOr),
@@ -171,6 +172,17 @@ class Library(Aggregates):
         pairs = itertools.product(*map(v.branches, parts))
         both = (Branch(a.bound + b.bound, t.and_(a.test, b.test), v.pair(a.item, b.item)) for a, b in pairs)
         return self.once(Many(tuple, tuple(both)))
+
+    def _combinations(self, iterable: Value, size: Value, /) -> Value:
+        items, whole = self.items(iterable), t.fresh(t.GROUP)
+        if not v.is_vector(items) or items.branches[0].item is not t.RANK(*items.branches[0].bound):
+            raise Outside("combinations are made of something other than all processes", "write nested loops")
+        self.need(t.le(t.ZERO, size := v.number(size)), "the size is not negative")
+        chosen = v.members_of(whole, tuple)
+        fits = t.eq(size, count := self._len(chosen))
+        if p := t.as_process(size):  # the same again, solved for the variable of a range
+            fits = t.and_(fits, t.eq(p[0], t.numbered(t.shifted(count, -p[1]))))
+        return self.once(Many(tuple, (Branch((whole,), fits, chosen),)))
 
     def _isinstance(self, value: Value, classes: Value, /) -> Term:
         kinds = classes.items if isinstance(classes, Row) else (classes,)

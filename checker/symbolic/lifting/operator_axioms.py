@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from . import terms
+from .groups import MEMBER
 from .terms import COUNT, NUMBERED, ONE, RANK, ZERO, Term, and_, eq, forall, implies, le
 
 
@@ -14,6 +15,10 @@ def axioms_of(term: Term) -> Iterator[Term]:
         yield from _of_each_item(term)
     elif term.op == "sum":
         yield from _of_sum(term)
+    elif term.op == "group":
+        whole = terms.rebuilt(term, [terms.fresh(a.sort) for a in term.args])
+        (p,), test = terms.opened(whole)
+        yield forall([*whole.args, p], eq(MEMBER(whole, p), test))
     elif term.data == NUMBERED:
         p, x = terms.fresh(terms.PROCESS), terms.fresh(terms.INT)
         yield forall([p], and_(le(ONE, RANK(p)), le(RANK(p), COUNT)))
@@ -40,3 +45,7 @@ def _of_sum(term: Term) -> Iterator[Term]:
     yield forall(
         whole.args, implies(forall(bound, le(ZERO, item)), and_(le(ZERO, whole), forall(bound, le(item, whole))))
     )
+    if [x.sort for x in bound] == [terms.PROCESS] and item.op == "ite" and set(item.args[1:]) == {ONE, ZERO}:  # a size
+        q, test = terms.fresh(terms.PROCESS), item.args[0] if item.args[1] is ONE else terms.not_(item.args[0])
+        two = terms.exists([*bound, q], and_(test, terms.substitute(test, {bound[0]: q}), terms.not_(eq(q, *bound))))
+        yield forall(whole.args, and_(le(whole, COUNT), eq(terms.lt(ONE, whole), two)))

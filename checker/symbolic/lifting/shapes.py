@@ -8,7 +8,8 @@ A queue is the set of its entries, which must all differ, and a function that sa
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, fields, is_dataclass
+from contextlib import suppress
+from dataclasses import dataclass
 from functools import reduce
 from itertools import combinations
 from typing import Any
@@ -16,6 +17,15 @@ from typing import Any
 from . import terms as t
 from . import values as v
 from .sequences import begins_with_variables
+from .shape_types import AnyOrder
+from .shape_types import Entries as Entries
+from .shape_types import Fields as Fields
+from .shape_types import Fixed as Fixed
+from .shape_types import Scalar as Scalar
+from .shape_types import Shape as Shape
+from .shape_types import Vector as Vector
+from .shape_types import field_names as field_names
+from .shape_types import has_optional as has_optional
 from .terms import BOOL, INT, PROCESS, Symbol, Term
 from .texts import Text, Words, is_word, words_of
 from .values import Branch, Many, Outside, Row, Value
@@ -24,91 +34,10 @@ Need = Callable[[Term, str], None]
 """Notes a condition that the proof must show, with its description."""
 
 
-@dataclass(frozen=True)
-class Fixed:
-    """Always the same value: None, a text, the process's own number, or the number of processes."""
-
-    value: Value
-
-
-@dataclass(frozen=True)
-class Scalar:
-    """A truth value, an integer, or the number of a process plus `offset`."""
-
-    sort: str
-    offset: int = 0
-
-    def value(self, term: Term) -> Term:
-        """The Python value that a term of this sort stands for."""
-        return t.shifted(t.RANK(term), self.offset) if self.sort == PROCESS else term
-
-
-@dataclass(frozen=True)
-class Fields:
-    """A tuple or a record of known length. The kind Maybe has two parts: whether there is a value, and that value."""
-
-    kind: Any
-    parts: tuple[Shape, ...]
-
-    def named(self, path: str) -> list[tuple[str, Shape]]:
-        """Each part with its path."""
-        names = field_names(self.kind) or range(len(self.parts))
-        return [(f"{path}.{name}", part) for name, part in zip(names, self.parts, strict=True)]
-
-
-@dataclass(frozen=True)
-class Vector:
-    """One item for each process."""
-
-    kind: Any
-    item: Shape
-
-
-@dataclass(frozen=True)
-class Entries:
-    """A set, a dict, a queue (the kind is tuple) or a sorted tuple (sorted); `item` is None while it is empty."""
-
-    kind: Any
-    item: Shape | None
-
-    def __post_init__(self) -> None:
-        if has_optional(self.item):
-            raise Outside("a part of an entry is None at times, or a text that varies", "write numbers, 0 for none")
-
-    def keys(self) -> dict[tuple[int, ...], Scalar]:
-        """The numbers that identify an entry, by their places in it."""
-        return {place: part for place, part in _scalars(self.item, ()) if self.kind is not dict or place[0] == 0}
-
-
-Shape = Fixed | Scalar | Fields | Vector | Entries
-
-
-def field_names(kind: Any) -> tuple[str, ...]:
-    """The fields of a named tuple or a dataclass; none of a plain tuple."""
-    return tuple(f.name for f in fields(kind)) if is_dataclass(kind) else getattr(kind, "_fields", ())
-
-
-def has_optional(shape: Shape | None) -> bool:
-    """Whether a value of this shape, or a part of it, is None at some times only, or a text that varies."""
-    if isinstance(shape, Vector):
-        return has_optional(shape.item)
-    return isinstance(shape, Fields) and (
-        shape.kind is v.Maybe or isinstance(shape.kind, Words) or any(map(has_optional, shape.parts))
-    )
-
-
 def _or_none(shape: Shape) -> Fields:
     if has_queue(shape):
         raise Outside("a stored value is a queue or None", "write () for none")
     return shape if isinstance(shape, Fields) and shape.kind is v.Maybe else Fields(v.Maybe, (Scalar(BOOL), shape))
-
-
-def _scalars(shape: Shape | None, place: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], Scalar]]:
-    if isinstance(shape, Scalar):
-        yield place, shape
-    elif isinstance(shape, Fields):
-        for i, part in enumerate(shape.parts):
-            yield from _scalars(part, (*place, i))
 
 
 def shape_of(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
@@ -129,9 +58,42 @@ def shape_of(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
     if v.is_a(value, dict, *v.SETS) or (v.is_a(value, tuple) and (value.ordered or value.ascending)):
         item = None
         for branch in value.branches:
-            item = join(item, shape_of(branch.item))
+            item = join(item, shape_of(branch.item) if value.ordered else _entry_shape(branch.item))
         return Entries(sorted if value.ascending else value.kind, item)
     raise Outside(f"{v.noun(value)} is stored", STORABLE)
+
+
+def _entry_shape(item: Value) -> Shape:
+    """The shape of an entry. In g, (g, x) and ((g, k), x), a set of processes g belongs to the key."""
+    shape, processes, group = shape_of(item), Entries(frozenset, Scalar(PROCESS)), Scalar(t.GROUP)
+    if not isinstance(shape, Fields) or len(shape.parts) != 2 or isinstance(shape.parts[1], Fields):
+        return group if shape == processes else shape
+    key, rest = shape.parts
+    if isinstance(key, Fields) and Scalar(INT) not in key.parts:
+        key = Fields(key.kind, tuple(group if part == processes else part for part in key.parts))
+    return Fields(shape.kind, (group if key == processes else key, rest))
+
+
+def widened(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
+    """The shape that has this value too, for a model without queues: tuples of varying length lose their order."""
+    if isinstance(value, Row) and (known is None or (isinstance(known, Fields) and known.kind is value.kind)):
+        before = known.parts if known else (None,) * len(value.items)
+        if len(before) == len(value.items):
+            return Fields(value.kind, tuple(widened(a, b, fixed) for a, b in zip(before, value.items, strict=True)))
+    if (
+        v.is_vector(value)
+        and value.kind is tuple
+        and (not known or (isinstance(known, Vector) and known.kind is tuple))
+    ):
+        return Vector(tuple, widened(getattr(known, "item", None), value.branches[0].item))
+    was_tuple = known is None or getattr(known, "kind", None) in (tuple, sorted, AnyOrder)
+    if not (was_tuple and v.is_a(value, tuple)) or isinstance(known, Vector):
+        return join(known, shape_of(value, fixed))
+    with suppress(Outside):
+        if not has_queue(both := join(known, shape_of(value))):
+            return both
+    items = (*v.branches(generic(known, "") if known else v.pair()), *v.branches(value))
+    return Entries(AnyOrder, reduce(join, (_entry_shape(b.item) for b in items)) if items else None)
 
 
 STORABLE = "store numbers, tuples with one item for each process, frozensets, and tuple(sorted(...))"
@@ -149,7 +111,7 @@ def join(a: Shape | None, b: Shape) -> Shape:
     texts: list[Any] = [s.value if isinstance(s, Fixed) else getattr(s, "kind", None) for s in (a, b)]
     if all(isinstance(text, str | Words) for text in texts):
         return Fields(Words(words := words_of(*texts)), (Scalar(BOOL),) * (len(words) - 1))
-    if isinstance(a, Scalar) and isinstance(b, Scalar) and BOOL not in (a.sort, b.sort):
+    if isinstance(a, Scalar) and isinstance(b, Scalar) and {a.sort, b.sort} <= {INT, PROCESS}:
         return a if a == b else Scalar(INT)
     if isinstance(a, Fields) and isinstance(b, Fields) and a.kind is b.kind and len(a.parts) == len(b.parts):
         return Fields(a.kind, tuple(map(join, a.parts, b.parts)))
@@ -211,6 +173,8 @@ def generic(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value:
     if shape.kind is sorted:
         found = generic(Entries(set, shape.item), path, at).branches
         return Many(tuple, found, ascending=True, by_variables=begins_with_variables(found))
+    if shape.kind is AnyOrder:
+        return Many(tuple, generic(Entries(set, shape.item), path, at).branches)
     if shape.item is None:
         return Many(shape.kind, (), ordered=shape.kind is tuple)
     bound = tuple(t.fresh(key.sort) for key in shape.keys().values())
@@ -303,7 +267,7 @@ def cells(
         test, item = _entry(shape, value or Many(set, ()), key, lambda c, text: need(t.implies(present, c), text))
         yield Cell(_read(path, (*at, *key), BOOL).data, test, present)
         yield from cells(beside_keys(shape), item, f"{path}.entry", need, (*at, *key), t.and_(present, test))
-        if shape.kind in (tuple, sorted):
+        if shape.kind in (tuple, sorted, AnyOrder):
             twice = v.several(_with_key(shape, value or v.pair(), key))
             need(t.not_(t.and_(present, twice)), "no two entries of a stored tuple have the same numbers")
         if shape.kind is tuple:

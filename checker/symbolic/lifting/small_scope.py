@@ -143,6 +143,8 @@ class SmallScope:
         return self._done[key]
 
     def _computed(self, term: Term, values: dict[Term, int]) -> Cases:
+        if term.sort == t.GROUP or (isinstance(term.data, t.Binder) and t.GROUP in (x.sort for x in term.data.bound)):
+            raise Undecided("the question is about groups")
         if term.op in ("and", "or", "not"):
             parts = (self._cases(a, values).get(term.op != "not", NO) for a in term.args)
             return _truth(self._any(parts) if term.op == "or" else self._all(parts))

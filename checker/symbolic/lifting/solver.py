@@ -14,7 +14,7 @@ from precede.proofs.answering import TimeIsUp, Undecided, has_model
 from .operator_axioms import axioms_of
 from .terms import BOOL, FALSE, TRUE, Binder, Term, not_
 
-PRELUDE = """(declare-sort Process 0)
+PRELUDE = """(declare-sort Process 0) (declare-sort Group 0)
 (define-fun max ((a Int) (b Int)) Int (ite (<= a b) b a))
 (define-fun min ((a Int) (b Int)) Int (ite (<= a b) a b))"""
 

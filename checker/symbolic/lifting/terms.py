@@ -8,6 +8,8 @@ from typing import Any, NamedTuple
 from weakref import WeakValueDictionary
 
 BOOL, INT, PROCESS = "Bool", "Int", "Process"
+GROUP = "Group"
+"""The sort of a set of processes that is the key of an entry: see `groups`."""
 
 
 class Term:
@@ -223,7 +225,8 @@ def solve(unknowns: Sequence[Term], formula: Term) -> tuple[dict[Term, Term], Te
     return {}, formula
 
 
-def _bind(op: str, sort: str, bound: Sequence[Term], body: Term) -> Term:
+def binding(op: str, sort: str, bound: Sequence[Term], body: Term) -> Term:
+    """A quantifier, a maximum, a sum or a group, as it stands."""
     outer = tuple(v for v in body.free if v not in bound)
     names = {v: variable(f"b{i}", v.sort) for i, v in enumerate((*outer, *bound))}
     inside = Binder(tuple(names[v] for v in outer), tuple(names[v] for v in bound), substitute(body, names))
@@ -239,7 +242,7 @@ def exists(bound: Sequence[Term], body: Term) -> Term:
     if body.op == "or":
         return or_(*(exists(bound, part) for part in body.args))
     inner = [part for part in conjuncts(body) if any(v in part.free for v in bound)]
-    return and_(*(part for part in conjuncts(body) if part not in inner), _bind("exists", BOOL, bound, and_(*inner)))
+    return and_(*(part for part in conjuncts(body) if part not in inner), binding("exists", BOOL, bound, and_(*inner)))
 
 
 def forall(bound: Sequence[Term], body: Term) -> Term:
@@ -249,12 +252,12 @@ def forall(bound: Sequence[Term], body: Term) -> Term:
 
 def greatest(number: Term, body: Term) -> Term:
     """The greatest `number` that makes the body true, or any integer if none does. Only finitely many may do so."""
-    return _bind("greatest", INT, (number,), body)
+    return binding("greatest", INT, (number,), body)
 
 
 def total(bound: Sequence[Term], body: Term) -> Term:
     """The sum of the body over all values of the variables. It may differ from 0 for finitely many only."""
-    return _bind("sum", INT, bound, body) if bound and body is not ZERO else body
+    return binding("sum", INT, bound, body) if bound and body is not ZERO else body
 
 
 def opened(term: Term) -> tuple[tuple[Term, ...], Term]:
@@ -312,7 +315,9 @@ def expand(term: Term, definitions: Definitions) -> Term:
                 if (t.op, t.data) not in binders:
                     params = [fresh(a.sort) for a in args]
                     bound, body = opened(rebuilt(t, params))
-                    inner = exists(bound, visit(body)) if t.op == "exists" else _bind(t.op, t.sort, bound, visit(body))
+                    inner = (
+                        exists(bound, visit(body)) if t.op == "exists" else binding(t.op, t.sort, bound, visit(body))
+                    )
                     binders[t.op, t.data] = params, inner
                 params, inner = binders[t.op, t.data]
                 done[t] = substitute(inner, dict(zip(params, args, strict=True)))

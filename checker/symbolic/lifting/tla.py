@@ -14,6 +14,7 @@ from ...tlc.supplied import GENERATED
 from . import values as v
 from .algorithm import CONTROL, ME, NUMBER, SENDER, STATE, TO, Action, lift, packet
 from .loops import Interpreter
+from .shape_types import AnyOrder, parts
 from .shapes import generic, part_of
 from .tla_text import RULE, Writer, is_unchanged, variables_of
 from .tla_transport import TransportModule
@@ -92,6 +93,9 @@ class _Module:
     def __init__(self, model: Model) -> None:
         self.model, self.algorithm = model, lift(model)
         self.variables = variables_of(self.algorithm.state)
+        if any(getattr(x, "kind", None) is AnyOrder for x in parts(self.algorithm.state, self.algorithm.control)):
+            what = "a tuple of varying length is stored, and its order is not known"
+            raise Outside(what, "store a frozenset, or tuple(sorted(...))").at(self.algorithm.send.place)
 
     def _define(self, name: str, parameters: str, value: Value) -> str:
         me, to, msg = ("packet.to", "packet.to", "packet.msg") if parameters == "packet" else ("i", "to", "msg")

@@ -12,6 +12,7 @@ from precede.models import Message
 from ...tlc.supplied import variable_name
 from . import terms as f
 from .algorithm import DEST, NUMBER, STATE
+from .groups import MEMBER
 from .queues import Choice
 from .shapes import Cell, Entries, Fields, Fixed, Shape, cells, field_names, generic
 from .terms import BOOL, INT, PROCESS, Binder, Term
@@ -19,8 +20,8 @@ from .texts import Text
 from .tla_syntax import access, enclosed, joined, key_numbers, laid_out, plus, quoted, record, selectors
 from .values import Branch, Many, Maybe, Outside, Row, Value
 
-DOMAINS = {PROCESS: "Procs", INT: "Numbers", BOOL: "BOOLEAN"}
-LETTERS = {PROCESS: "kdqr", INT: "tuv", BOOL: "b"}
+DOMAINS = {PROCESS: "Procs", INT: "Numbers", BOOL: "BOOLEAN", f.GROUP: "(SUBSET Procs)"}
+LETTERS = {PROCESS: "kdqr", INT: "tuv", BOOL: "b", f.GROUP: "gh"}
 INFIX = {"and": "/\\", "or": "\\/", "div": "\\div", "mod": "%"}
 RULE = "-" * 79
 Names = Mapping[Term, str]
@@ -225,6 +226,8 @@ class Writer:
             numbers = Many(set, tuple(Branch(*case) for case in f.contenders(term)))
             return enclosed("Greatest(", self._value(numbers, names), ")")
         bound, body = f.opened(term.args[0] if term.op == "not" else term)
+        if term.op == "group":
+            return self._set(Branch(bound, body, bound[0]), names)
         if term.op == "sum":
             return enclosed("Sum(", self._set(Branch(bound, f.TRUE, Row(tuple, (body, *bound))), names), ")")
         if body.op == "apply" and body.args == bound and body.data.name in self.roots:
@@ -244,6 +247,8 @@ class Writer:
             return f"Numbered({args[0]})" if args else "1"
         if term is f.COUNT or term.data == f.RANK:
             return args[0] if args else "Cardinality(Procs)"
+        if term.data == MEMBER:
+            return f"{args[1]} \\in {args[0]}"
         if term.data == DEST:
             return f"{args[2]} \\in {self.dests}" if term.args[1] is NUMBER else f"GoesTo({', '.join(args)})"
         path = next(path for path in self.roots if f"{term.data.name}.".startswith(f"{path}."))

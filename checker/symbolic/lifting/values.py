@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from precede.models import Packet, Signal
 
 from . import terms as t
+from .groups import MEMBER, group
 from .outside import Outside as Outside
 from .terms import BOOL, FALSE, PROCESS, TRUE, Term
 from .texts import Text, same_text, text_if
@@ -123,6 +124,17 @@ def is_sequence(value: Value) -> bool:
 def is_ordered(value: Value) -> bool:
     """Whether the value is a sequence of known length, or made of such sequences and of stored queues."""
     return is_sequence(value) or (isinstance(value, Many) and value.ordered)
+
+
+def has_processes(value: Value) -> bool:
+    """Whether the value is a set of processes."""
+    return is_a(value, *SETS) and all(isinstance(b.item, Term) and b.item.data == t.RANK for b in value.branches)
+
+
+def members_of(whole: Term, kind: Any = frozenset) -> Many:
+    """The processes of a group."""
+    p = t.fresh(PROCESS)
+    return Many(kind, (Branch((p,), MEMBER(whole, p), t.RANK(p)),), distinct=True)
 
 
 def is_a(value: Value, *kinds: Any) -> bool:
@@ -239,6 +251,12 @@ def optional(value: Value) -> tuple[Term, Value]:
     return (value.test, value.value) if isinstance(value, Maybe) else (t.constant(value is not None), value)
 
 
+def _as_groups(a: Value, b: Value) -> list[Term]:
+    """Two sets of processes as groups, if one of them is a key; else nothing."""
+    is_key = has_processes(a) and has_processes(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
+    return [group(p := t.fresh(PROCESS), contains(x, t.RANK(p))) for x in (a, b) if is_key]
+
+
 def equal(a: Value, b: Value) -> Term:
     """a == b."""
     if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
@@ -259,6 +277,8 @@ def equal(a: Value, b: Value) -> Term:
     if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:
         p = t.fresh(PROCESS)
         return t.forall([p], equal(a.at(p), b.at(p)))
+    if groups := _as_groups(a, b):
+        return t.eq(*groups)
     if (is_a(a, *SETS) and is_a(b, *SETS)) or (is_a(a, dict) and is_a(b, dict)):
         return t.and_(subset(a, b), subset(b, a))
     raise Outside(f"{noun(a)} is compared with {noun(b)}", "compare values of one type")
@@ -280,6 +300,8 @@ def merge(test: Term, a: Value, b: Value) -> Value:
         return Row(a.kind, tuple(merge(test, x, y) for x, y in zip(a.items, b.items, strict=True)))
     if is_vector(a) and is_vector(b) and a.kind is b.kind:
         return vector(a.kind, lambda p: merge(test, a.at(p), b.at(p)))
+    if (groups := _as_groups(a, b)) and a.kind is b.kind:
+        return members_of(t.ite(test, *groups), a.kind)
     plain = (tuple, list, *SETS)
     if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict) and is_a(b, dict)):
         either = (*where(a, lambda _: test), *where(b, lambda _: t.not_(test)))

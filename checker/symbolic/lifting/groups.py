@@ -1,0 +1,44 @@
+"""Sets of processes as single values, so that they can be keys: an algorithm may keep counters for each group.
+
+In a concrete situation a group is an integer, whose bit p - 1 says whether process p is a member.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from . import terms as t
+from .terms import BOOL, GROUP, INT, PROCESS, Symbol, Term
+
+DEST = Symbol("dest", (PROCESS, INT, PROCESS), BOOL)
+"""dest(k, t, d): message t of process k goes to d."""
+MEMBER = Symbol("member", (GROUP, PROCESS), BOOL)
+_K, _T, _P = t.fresh(PROCESS), t.fresh(INT), t.fresh(PROCESS)
+_OF_MESSAGE = t.binding("group", GROUP, [_P], t.or_(DEST(_K, _T, _P), t.eq(_P, _K)))
+
+
+def group_of(sender: Term, number: Term) -> Term:
+    """The group of a message: its sender and its destinations."""
+    return t.substitute(_OF_MESSAGE, {_K: sender, _T: number})
+
+
+def group(p: Term, test: Term) -> Term:
+    """The group of all p that pass the test."""
+    if test.data == MEMBER and test.args[1] is p and p not in test.args[0].free:
+        return test.args[0]
+    for goes, is_sender in (test.args, test.args[::-1]) if test.op == "or" and len(test.args) == 2 else ():
+        if goes.data == DEST and goes.args[2] is p and is_sender in (t.eq(p, goes.args[0]), t.eq(goes.args[0], p)):
+            found = group_of(*goes.args[:2])  # one term, however the model writes it
+            if p not in found.free:
+                return found
+    return t.binding("group", GROUP, [p], test)
+
+
+def bits(processes: Iterable[int]) -> int:
+    """A concrete group."""
+    return sum(1 << (p - 1) for p in set(processes))
+
+
+def members(group_bits: int) -> frozenset[int]:
+    """The processes of a concrete group."""
+    return frozenset(p + 1 for p in range(group_bits.bit_length()) if group_bits >> p & 1)

@@ -1,0 +1,124 @@
+"""The shapes that a stored value can have. `shapes` finds them, and makes functions of them."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass, fields, is_dataclass
+from typing import Any
+
+from . import terms as t
+from . import values as v
+from .terms import PROCESS, Term
+from .texts import Words
+from .values import Outside, Value
+
+
+@dataclass(frozen=True)
+class Fixed:
+    """Always the same value: None, a text, the process's own number, or the number of processes."""
+
+    value: Value
+
+
+@dataclass(frozen=True)
+class Scalar:
+    """A truth value, an integer, a group, or the number of a process plus `offset`."""
+
+    sort: str
+    offset: int = 0
+
+    def value(self, term: Term) -> Value:
+        """The Python value that a term of this sort stands for."""
+        if self.sort == t.GROUP:
+            return v.members_of(term)
+        return t.shifted(t.RANK(term), self.offset) if self.sort == PROCESS else term
+
+
+@dataclass(frozen=True)
+class Fields:
+    """A tuple or a record of known length. The kind Maybe has two parts: whether there is a value, and that value."""
+
+    kind: Any
+    parts: tuple[Shape, ...]
+
+    def named(self, path: str) -> list[tuple[str, Shape]]:
+        """Each part with its path."""
+        names = field_names(self.kind) or range(len(self.parts))
+        return [(f"{path}.{name}", part) for name, part in zip(names, self.parts, strict=True)]
+
+
+@dataclass(frozen=True)
+class Vector:
+    """One item for each process."""
+
+    kind: Any
+    item: Shape
+
+
+@dataclass(frozen=True)
+class Entries:
+    """A set, a dict, a queue (the kind is tuple), a sorted tuple (sorted) or another tuple (AnyOrder).
+
+    `item` is None while it is empty.
+    """
+
+    kind: Any
+    item: Shape | None
+
+    def __post_init__(self) -> None:
+        if has_optional(self.item):
+            raise Outside("a part of an entry is None at times, or a text that varies", "write numbers, 0 for none")
+
+    def keys(self) -> dict[tuple[int, ...], Scalar]:
+        """The numbers that identify an entry, by their places in it."""
+        return {place: part for place, part in _scalars(self.item, ()) if self.kind is not dict or place[0] == 0}
+
+
+class AnyOrder(tuple[Any, ...]):
+    """A tuple whose order the formulas forget. It equals each tuple with the same items."""
+
+    __slots__ = ()
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, tuple) and Counter(self) == Counter(other)
+
+    def __hash__(self) -> int:
+        return hash(frozenset(self))
+
+
+Shape = Fixed | Scalar | Fields | Vector | Entries
+
+
+def field_names(kind: Any) -> tuple[str, ...]:
+    """The fields of a named tuple or a dataclass; none of a plain tuple."""
+    return tuple(f.name for f in fields(kind)) if is_dataclass(kind) else getattr(kind, "_fields", ())
+
+
+def has_optional(shape: Shape | None) -> bool:
+    """Whether a value of this shape, or a part of it, is None at some times only, or a text that varies."""
+    if isinstance(shape, Vector):
+        return has_optional(shape.item)
+    return isinstance(shape, Fields) and (
+        shape.kind is v.Maybe or isinstance(shape.kind, Words) or any(map(has_optional, shape.parts))
+    )
+
+
+def _scalars(shape: Shape | None, place: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], Scalar]]:
+    if isinstance(shape, Scalar):
+        yield place, shape
+    elif isinstance(shape, Fields):
+        for i, part in enumerate(shape.parts):
+            yield from _scalars(part, (*place, i))
+
+
+def parts(*shapes: Shape | None) -> Iterator[Shape]:
+    """The shapes with all shapes in them."""
+    for shape in filter(None, shapes):
+        yield shape
+        yield from parts(*shape.parts) if isinstance(shape, Fields) else parts(getattr(shape, "item", None))
+
+
+def has_groups(*shapes: Shape | None) -> bool:
+    """Whether a set of processes is the key of an entry in one of the shapes."""
+    return Scalar(t.GROUP) in parts(*shapes)
