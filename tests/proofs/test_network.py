@@ -8,8 +8,9 @@ import provable_protocols
 from precede.checker.question import ask
 from precede.checker.symbolic.induction import network
 from precede.checker.symbolic.induction.clocks import AMOUNT, CLOCK
+from precede.checker.symbolic.induction.formula_steps import bindings
 from precede.checker.symbolic.induction.network_conditions import NetworkConditions
-from precede.checker.symbolic.induction.network_samples import Observed, bindings, random_events
+from precede.checker.symbolic.induction.network_samples import Observed, random_events
 from precede.checker.symbolic.lifting import terms as f
 from precede.checker.symbolic.lifting.algorithm import DEST, NUMBER, SENDER
 from precede.checker.symbolic.lifting.protocol import lift_protocol

@@ -7,7 +7,6 @@ from precede import prove
 from precede.checker.errors import UsageError
 from precede.checker.symbolic.induction import network, theorem
 from precede.checker.symbolic.lifting import queues, terms
-from precede.models import Step
 
 sweep = pytest.mark.sweep
 
@@ -50,20 +49,6 @@ def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, pro
     monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
     found = prove(getattr(protocols, model), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
-
-
-class Draining(protocols.Inbox):
-    def receive(self, state, packet):
-        state, delivered = super().receive(state, packet).state, ()
-        while step := next(self.internal(state), None):
-            state, delivered = step.state, delivered + step.delivered
-        return Step(state, (), delivered)
-
-
-@sweep
-def test_several_deliveries_in_one_step_are_outside_the_subset():
-    found = prove(Draining, sends=2)
-    assert found.exit_code == 150 and "let each step of `internal` handle one message" in found, found
 
 
 def test_a_fault_of_the_lifter_is_caught_by_the_comparison(monkeypatch):

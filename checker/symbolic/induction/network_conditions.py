@@ -12,8 +12,9 @@ from ..lifting import terms as f
 from ..lifting import values as v
 from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 from ..lifting.protocol import FROM, SIGNAL, Handler, Move, Protocol
+from ..lifting.stepwise import STAY
 from ..lifting.terms import Term, and_, exists, forall, implies, not_, or_
-from . import clocks, network
+from . import clocks, loop_conditions, network
 from .buffers import originals
 from .clocks import CLOCK, d, k, t
 from .conditions import NO_LONGER, SO_LONG, SYSTEM, Condition, Theory, mentions
@@ -43,9 +44,12 @@ class NetworkConditions(Theory):
         )
         """Whether copies leave only in the step that sends their message."""
         basics = [one for text, formula in self.basics.items() for one in self.keeping(Fact(SYSTEM, formula, text))]
+        self.drains = loop_conditions.delivers_by_loops(protocol)
+        emptied = loop_conditions.nothing_due_stays(self.steps) if self.drains else ()
+        loops = [self._in(*one) for one in (*emptied, *loop_conditions.loops_end(protocol))]
         self.goals = {
             "CausalOrder": [*self._obligations(), *self._safety(), *basics], "Integrity": [],
-            "Delivery": list(self._progress()), "NoNeedlessDelay": list(self._readiness()),
+            "Delivery": [*self._progress(), *loops], "NoNeedlessDelay": [*self._readiness(), *loops],
         }  # fmt: skip
         self.absurd = [
             [self._at(step, (), f.FALSE, "no send happens") for step in self.steps if step.handler.name == "send"],
@@ -86,7 +90,8 @@ class NetworkConditions(Theory):
     def _obligations(self) -> Iterator[Condition]:
         for handler in self.protocol.handlers:
             for formula, text, place in dict.fromkeys(handler.obligations):
-                yield replace(self._in(handler, [], formula, text), place=place)
+                own = replace(self._in(handler, [], formula, text), place=place)
+                yield loop_conditions.AboutAllCopies(**vars(own)) if text == STAY else own
             for move in handler.moves:
                 yield self._in(handler, [move.guard], _copies_are_new(self.protocol, handler, move), ONCE)
                 for one in move.deliveries:
@@ -110,7 +115,8 @@ class NetworkConditions(Theory):
         receive, internal = self.protocol.handler("receive"), self.protocol.handler("internal")
         takes = or_(*(exists(move.bound, and_(move.guard, network.delivers_this(move))) for move in internal.moves))
         yield self._in(receive, [network.DUE], receive.enabled, NO_LONGER, has_copy=True)
-        yield self._in(internal, [network.DUE, HELD], takes, NO_LONGER, has_copy=True)
+        if not self.drains:
+            yield self._in(internal, [network.DUE, HELD], takes, NO_LONGER, has_copy=True)
 
     def _progress(self) -> Iterator[Condition]:
         """Delivery in fair runs with finitely many sends.
@@ -140,9 +146,8 @@ class NetworkConditions(Theory):
         first = forall([k, t, d], implies(and_(DEST(k, t, d), f.le(t, CLOCK(*THIS[:2], k))), f.le(t, KNOWN(d, k))))
         text = "a message whose predecessors are delivered "
         yield self._in(receive, [first, network.DUE], receive.enabled, text + "is received", has_copy=True)
-        yield self._in(
-            internal, [first, network.DUE, HELD], moves, text + "leaves the receiver's buffer", has_copy=True
-        )
+        if not self.drains:
+            yield self._in(internal, [first, network.DUE, HELD], moves, text + "leaves the receiver's buffer", True)
         unsent = [f.substitute(first, {SENDER: ME}), network.sent(ME, NUMBER, TO), not_(LEFT(ME, NUMBER, TO))]
         yield self._in(internal, unsent, moves, text + "is transmitted")
 
@@ -181,6 +186,11 @@ class NetworkConditions(Theory):
         """What is given at the step, the goal, and the facts; all in the functions of the whole system."""
         assert all(fact.holder in condition.holders for fact in facts)
         known = [f.substitute(fact.formula, {TO: ME}) for fact in facts]
+        if isinstance(condition, loop_conditions.AboutAllCopies):
+            known = [
+                loop_conditions.of_all_copies(self.final(x)) if fact.holder == CONTROL else x
+                for fact, x in zip(facts, known, strict=True)
+            ]
         symbols = frozenset().union(*(x.symbols for x in (*known, condition.goal, *condition.assumed)))
         given = list(condition.assumed)
         if is_local := any(fact.holder != SYSTEM for fact in facts) or not symbols.isdisjoint(clocks.COUNTERS):
@@ -231,7 +241,8 @@ def _copies_are_new(protocol: Protocol, handler: Handler, move: Move) -> Term:
 
 def _die_out(takers: Sequence[Handler]) -> bool:
     """Whether no signal causes another of its kind, not even through signals of other kinds."""
-    caused = {one.kind: {x.kind for move in one.moves for x in move.transmissions} for one in takers}
+    moves = {one.kind: [*one.moves, *(x for move in one.moves if move.then for x in move.then.moves)] for one in takers}
+    caused = {kind: {x.kind for move in some for x in move.transmissions} for kind, some in moves.items()}
     try:
         TopologicalSorter(caused).prepare()
     except CycleError:

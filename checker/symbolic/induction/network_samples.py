@@ -11,7 +11,7 @@ from itertools import product
 from random import Random
 from typing import Any, Self, TypeVar
 
-from precede.models import Message, Packet, Signal, Step
+from precede.models import Message, Packet, Step
 
 from ...bounds import Bounds
 from ...calls import ModelCalls
@@ -20,17 +20,18 @@ from ...loading import LoadedModel
 from ...result import Event, InternalEvent, ReceiveEvent, SendEvent
 from ...run import Run, StepTaken, Transit
 from ..lifting import terms as f
-from ..lifting.algorithm import CONTROL, DEST, ME, STATE
+from ..lifting.algorithm import CONTROL, DEST, STATE
 from ..lifting.arrays import Situations
-from ..lifting.concrete import Reader, fits, integers_of, key_of, tabulate
+from ..lifting.concrete import fits, integers_of, key_of, tabulate
 from ..lifting.evaluation import Tables, World
 from ..lifting.protocol import FROM, ONE_DELIVERY, OWN_COPIES, SIGNAL, Handler, Protocol
-from ..lifting.shapes import Cell, Entries
+from ..lifting.shapes import Entries
 from ..lifting.statements import ONE_TURN
-from ..lifting.terms import INT, PROCESS, Term
+from ..lifting.terms import INT, PROCESS
 from ..lifting.values import Outside
 from . import network
 from .clocks import AMOUNT, CLOCK
+from .formula_steps import Result, choose_heads, steps_of
 from .network_conditions import HAS_ARRIVED, OF_PACKET, ONCE
 from .samples import Samples, counts, differing, numbers_in, world_of
 
@@ -40,8 +41,6 @@ RUNS = (*COMPARED, *((3, 9), (4, 10), (4, 8)) * 14)
 MOST_STEPS = 150
 ONE_BY_ONE = "let each step of `internal` handle one message, or use `precede check`"
 INSTEAD = dict.fromkeys((ONE_DELIVERY, OF_PACKET, ONE_TURN), ONE_BY_ONE)
-Result = tuple[Any, frozenset[tuple[Packet | Signal, int]], tuple[Message, ...]]
-"""A step without the order of its packets: the state, each packet with its count, and the deliveries."""
 
 
 class _Overtaking(Run):
@@ -54,6 +53,9 @@ class _Overtaking(Run):
 
 class Observed:
     """A run, with the functions of `network` for its current state. `history` has those that never change again."""
+
+    between: tuple[Tables, ...] = ()
+    """States of the system within the latest step, where a subclass takes it in parts."""
 
     def __init__(self, loaded: LoadedModel, protocol: Protocol, bounds: Bounds, kind: type[Run] = Run) -> None:
         self.meets = bounds.channel == "rendezvous"
@@ -172,12 +174,10 @@ def situations(processes: int, states: Sequence[Tables]) -> Situations:
     return Situations(processes, [min(keys) - 1, *sorted(keys), max(keys) + 1], states)
 
 
-def every_state(
-    loaded: LoadedModel, protocol: Protocol, bounds: Bounds, tick: Callable[[str], None]
-) -> Iterator[Situations]:
+def every_state(start: Observed, tick: Callable[[str], None]) -> Iterator[Situations]:
     """All global states within the bound, level by level."""
-    for level in levels(Observed(loaded, protocol, bounds), tick):
-        yield situations(bounds.processes, [one.tables() for one in level])
+    for level in levels(start, tick):
+        yield situations(start.run.bounds.processes, [one.tables() for one in level])
 
 
 def levels(start: AnyObserved, tick: Callable[[str], None]) -> Iterator[list[AnyObserved]]:
@@ -226,6 +226,7 @@ def sample_protocol(
     bounds: Bounds,
     tick: Callable[[str], None],
     runs: Sequence[tuple[int, int]] = RUNS,
+    observe: type[Observed] = Observed,
 ) -> Samples:
     """Take the same random runs every time, with the load and the channels of `bounds`.
 
@@ -233,7 +234,7 @@ def sample_protocol(
     """
     samples, states = Samples(), defaultdict[int, list[Tables]](list)
     for seed, (processes, sends) in enumerate(runs):
-        observed = Observed(loaded, protocol, replace(bounds, processes=processes, sends=sends, sends_per_process=None))
+        observed = observe(loaded, protocol, replace(bounds, processes=processes, sends=sends, sends_per_process=None))
         run, schedule, compares = observed.run, list[Event](), seed < len(COMPARED)
         for p in run.processes if compares else ():
             compare(observed, protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
@@ -249,7 +250,7 @@ def sample_protocol(
                 break
             if compares:
                 compare_calls(before, taken, p, samples)
-            states[processes].append(observed.tables())
+            states[processes] += [*observed.between, observed.tables()]
             if seed < len(RUNS) // 2:
                 samples.worlds[STATE].append(world_of(protocol, processes, (p, run.states[p], run.pasts[p])))
                 for packet, sent, _ in taken.transmitted:
@@ -259,7 +260,7 @@ def sample_protocol(
         if protocol.signals and bounds.channel.startswith("fifo"):
             tick("taking runs in which signals overtake")
             larger = replace(bounds, processes=processes, sends=sends, sends_per_process=None)
-            observed = Observed(loaded, protocol, larger, _Overtaking)
+            observed = observe(loaded, protocol, larger, _Overtaking)
             with suppress(ModelError, Outside):  # such a run is not real, so nothing in it is the model's fault
                 for event in random_events(observed, seed):
                     if observed.take(event).wrong:
@@ -288,56 +289,18 @@ def compare_calls(before: Observed, taken: StepTaken, p: int, samples: Samples) 
             compare(before, handler, p, about, steps, samples)
 
 
-def bindings(world: World, bound: Sequence[Term], test: Term) -> Iterator[None]:
-    """Give the variables, in the world, each of the values in turn that pass the test."""
-    for values in product(*(world.domains[x.sort] for x in bound)):
-        world.variables.update(zip(bound, values, strict=True))
-        if world.value(test):
-            yield
-
-
-def _choose(handler: Handler, world: World) -> None:
-    for choice in handler.choices:
-        next(bindings(world, choice.names, choice.formula), None)
-
-
-def steps_of(protocol: Protocol, handler: Handler, world: World, samples: Samples) -> set[Result]:
-    """The steps that the formulas of a handler give in the world of one call."""
-    p, found = world.variables[ME], set()
-    _choose(handler, world)
-
-    def read(cells: list[Cell], shape: Any, path: str) -> Any:
-        reader = Reader({cell.symbol: cell.value for cell in cells}, world)
-        value = reader.read(shape, path)
-        samples.values += reader.count + 1
-        return value
-
-    def message(sender: Term, number: Term) -> Message:
-        k, t = world.value(sender), world.value(number)
-        return Message(k, t, frozenset(d for d in world.domains[PROCESS] if world.tables[DEST].get((k, t, d))))
-
-    for move in handler.moves:
-        for _ in bindings(world, move.bound, move.guard):
-            packets = Counter(
-                Packet(p, world.value(x.to), message(x.origin, x.number), read(x.cells, protocol.control, CONTROL))
-                if x.kind is None
-                else Signal(p, world.value(x.to), read(x.cells, protocol.signals[x.kind], SIGNAL))
-                for x in move.transmissions
-                for _ in bindings(world, *x.branch[:2])
-            )
-            delivered = tuple(message(*x.item.items) for x in move.deliveries for _ in bindings(world, *x[:2]))
-            found.add((read(move.cells, protocol.state, STATE), frozenset(packets.items()), delivered))
-    return found
+def disagreement(observed: Observed, handler: Handler, p: int, about: Any, wanted: set[Result]) -> Outside:
+    """The error for a call whose formulas differ from Python. Raises Outside if a broken obligation explains that."""
+    choose_heads(handler, world := observed.world(p, about, tuple(wanted)))
+    for formula, text, place in handler.obligations:
+        _require(world.value(f.forall([x for x in formula.free if x not in world.variables], formula)), text, place)
+    return differing(handler.name, observed.run.states[p]).at(handler.place)
 
 
 def compare(observed: Observed, handler: Handler, p: int, about: Any, steps: Sequence[Step], samples: Samples) -> None:
     """Hold the steps that Python gave against those of the formulas, but for the order of their packets."""
     wanted = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
     if not observed.agrees(handler, p, about, wanted, samples):
-        _choose(handler, world := observed.world(p, about, tuple(wanted)))
-        given = set(world.variables)
-        for formula, text, place in handler.obligations:
-            _require(world.value(f.forall([x for x in formula.free if x not in given], formula)), text, place)
-        raise differing(handler.name, observed.run.states[p]).at(handler.place)
+        raise disagreement(observed, handler, p, about, wanted)
     samples.calls += 1
     samples.values += 1

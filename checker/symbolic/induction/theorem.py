@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -21,12 +22,14 @@ from ...seeking.found import seek
 from ...seeking.shrinking import Shrinking
 from ...seeking.smallest import recorded
 from ..lifting.algorithm import CONTROL, STATE, Algorithm, lift
+from ..lifting.looping import lift_with_loops
 from ..lifting.protocol import Protocol, lift_protocol
 from ..lifting.values import Outside
 from . import stated
 from .buffers import collections, message_axis
 from .conditions import SYSTEM, Conditions
 from .guesses import Fact, Guesses
+from .loop_samples import ObservedInTurns
 from .meanings import slots
 from .network import basics
 from .network_conditions import NetworkConditions
@@ -113,7 +116,21 @@ class _Attempt:
     def _lifted(self) -> Algorithm | Protocol:
         model = self.loaded.model
         with signals_between_questions():
-            return lift(model) if model.direct else lift_protocol(model, self.bounds.dests)
+            if model.direct:
+                return lift(model)
+            with suppress(Outside):
+                return lift_protocol(model, self.bounds.dests)
+            return lift_with_loops(model, self.bounds.dests)
+
+    def _sampled(self, protocol: Protocol) -> tuple[Protocol, Samples]:
+        """Where runs show that a loop takes a second turn, the protocol gives way to one whose turns are steps."""
+        try:
+            return protocol, sample_protocol(self.loaded, protocol, self.bounds, self._tick, observe=ObservedInTurns)
+        except Outside:
+            with signals_between_questions():
+                if protocol.loops or not (protocol := lift_with_loops(self.loaded.model, self.bounds.dests)).loops:
+                    raise
+        return self._sampled(protocol)
 
     def run(self) -> None:
         outcome = self.outcome
@@ -132,7 +149,7 @@ class _Attempt:
         outcome.holds_within_bound = True
         algorithm = self._lifted()
         if isinstance(algorithm, Protocol):
-            samples = sample_protocol(self.loaded, algorithm, self.bounds, self._tick)
+            algorithm, samples = self._sampled(algorithm)
         elif self.bounds.channel == "rendezvous":
             raise UsageError("a proof covers --channel rendezvous only for a model that says direct = False")
         else:
@@ -210,7 +227,7 @@ class _Attempt:
         if isinstance(algorithm, Protocol):
             formulas = [*basics(algorithm).values(), *(fact.formula for fact in facts if fact.holder == SYSTEM)]
             bounds = replace(self.bounds, sends=self.outcome.global_sends, sends_per_process=None)
-            for level in every_state(self.loaded, algorithm, bounds, self._tick):
+            for level in every_state(ObservedInTurns(self.loaded, algorithm, bounds), self._tick):
                 self.outcome.global_states += len(level.tables)
                 if not all(map(level.holds, formulas)):
                     self.outcome.stopped = wrong

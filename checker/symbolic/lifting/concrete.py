@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from itertools import combinations, product
+from itertools import combinations
 from typing import Any
 
-from .evaluation import Tables, World
+from .evaluation import Tables, World, compiled
 from .groups import bits, members
 from .shape_types import AnyOrder
 from .shapes import Entries, Fields, Fixed, Scalar, Shape, Vector, ahead_in, beside_keys, field_names
 from .terms import BOOL, GROUP, PROCESS, Definitions, Symbol, Term
 from .texts import Words
 from .values import Maybe
+from .witnesses import witnesses
 
 At = tuple[tuple[int, str], ...]
 """The arguments of a function so far, each with its sort."""
@@ -112,7 +113,10 @@ class Reader:
             return shape.kind(self.read(shape.item, path, (*at, p)) for p in self.world.domains[PROCESS])
         if shape.item is None:
             return () if shape.kind in (tuple, sorted, AnyOrder) else frozenset()
-        keys = product(*(self.world.domains[scalar.sort] for scalar in shape.keys().values()))
+        axes, has = self._by_name[path]
+        keys = witnesses(axes[len(at) :], has, compiled)(
+            self.world, self.world.variables | dict(zip(axes, at, strict=False))
+        )
         found = {x: self.read(shape.item, f"{path}.entry", at + x, iter(x)) for x in keys if self._cell(path, at + x)}
         if shape.kind is AnyOrder:
             return AnyOrder(found.values())

@@ -5,7 +5,6 @@ from __future__ import annotations
 import operator
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache
-from itertools import product
 from typing import Any
 
 from .groups import MEMBER, bits
@@ -25,6 +24,7 @@ from .terms import (
     contenders,
     rebuilt,
 )
+from .witnesses import witnesses
 
 Tables = dict[Symbol, dict[tuple[int, ...], int]]
 """The values of functions by their arguments; a missing value is 0 or False."""
@@ -99,11 +99,14 @@ def _quantifier(term: Term, parts: list[Compiled]) -> Compiled:
     whole = (binder.bound, TRUE, binder.body) if op == "sum" else (binder.bound, binder.body, TRUE)
     whole = (*whole[:2], binder.bound[0]) if op == "group" else whole
     found = contenders(rebuilt(term, binder.params)) if op == "greatest" else [whole]
-    cases = [((*binder.params, *bound), bound, compiled(test), compiled(item)) for bound, test, item in found]
+    cases = [
+        ((*binder.params, *bound), witnesses(bound, test, compiled), compiled(test), compiled(item))
+        for bound, test, item in found
+    ]
 
     def hits(w: World, args: tuple[int, ...]) -> Iterator[int]:
-        for names, bound, test, item in cases:
-            for choice in product(*(w.domains[x.sort] for x in bound)):
+        for names, choices, test, item in cases:
+            for choice in choices(w, dict(zip(names, args, strict=False))):
                 inside = dict(zip(names, args + choice))  # noqa: B905 (the innermost loop)
                 if test(w, inside):
                     yield item(w, inside)

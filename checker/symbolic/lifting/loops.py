@@ -26,7 +26,7 @@ class Interpreter(Statements):
         """Run one statement."""
         if not isinstance(node, ast.For) or node.orelse:
             return super().statement(node)
-        changed, read = _changed(node), scopes.mentioned(node.iter)
+        changed, read = changed_by(node), scopes.mentioned(node.iter)
         inherited = self.iterators[: self.scope.iterators_before]
         lazy = [x for x in map(self.scope.variables.get, read) if isinstance(x, v.Transient) and x not in inherited]
         if lazy and any(name in self.scope.variables for name in changed):
@@ -55,12 +55,12 @@ class Interpreter(Statements):
         """The collections to which the loop adds, and which it never reads."""
         own = self.scope.variables
         return [
-            n for n in _changed(node) if v.is_a(own.get(n), tuple, list, *v.SETS) and _only_grows(n, node, self.scope)
+            n for n in changed_by(node) if v.is_a(own.get(n), tuple, list, *v.SETS) and _only_grows(n, node, self.scope)
         ]
 
     def _only_collects(self, node: ast.For) -> bool:
         """Whether no turn affects another, so that the loop may be cut into several."""
-        changed = set(_changed(node))
+        changed = set(changed_by(node))
         kept = {n for n, value in self.scope.variables.items() if n in changed and not isinstance(value, Outside)}
         leaves = any(isinstance(n, ast.Break | ast.Return) for n in scopes.own_nodes(node.body))
         own = {*self._collected(node), *scopes.assigned([node.target])}
@@ -80,7 +80,7 @@ class Interpreter(Statements):
 
     def _summed_up(self, node: ast.For, items: Many) -> Flow:
         scope, prefix, noted = self.scope, f"loop{next(_serial)} ", len(self.obligations)
-        before, owned, changed = dict(scope.variables), dict(scope.owned), _changed(node)
+        before, owned, changed = dict(scope.variables), dict(scope.owned), changed_by(node)
         if not items.branches:
             return t.TRUE, []
         collected = self._collected(node)
@@ -94,7 +94,7 @@ class Interpreter(Statements):
             scope.variables |= {n: (Many if v.is_a(before[n], *v.SETS) else Row)(before[n].kind, ()) for n in collected}
             if set(scopes.mentioned(node.iter)) & set(changed):  # Python may read the items while the loop runs
                 items = self.items(self.value(node.iter))
-                if not items.vector and not _is_snapshot(node.iter) and _changed_in_place(node):
+                if not items.vector and not _is_snapshot(node.iter) and changed_in_place(node):
                     raise Outside("the loop changes what it iterates over", "iterate over a copy with another name")
             turn = _one_branch(items)
             with self.assuming(turn.test, loops=1):
@@ -160,9 +160,10 @@ def _is_snapshot(node: ast.expr) -> bool:
     return isinstance(node, ast.Call) and ast.unparse(node.func) in ("list", "tuple", "sorted", "frozenset")
 
 
-def _changed_in_place(loop: ast.For) -> list[str]:
+def changed_in_place(*code: ast.AST) -> list[str]:
+    """The variables whose collections the code may change in place, once for each such place."""
     targets = []
-    for node in scopes.own_nodes([loop.target, *loop.body]):
+    for node in scopes.own_nodes(code):
         if isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load):
             targets.append(node.value)
         if isinstance(node, ast.Attribute) and node.attr in CHANGES:
@@ -172,10 +173,10 @@ def _changed_in_place(loop: ast.For) -> list[str]:
     return [name for name, _ in map(scopes.root_of, targets) if name]
 
 
-def _changed(loop: ast.For) -> list[str]:
-    """The variables that a loop may change."""
-    yields = [YIELDED for node in scopes.own_nodes(loop.body) if isinstance(node, ast.Yield | ast.YieldFrom)]
-    return list(dict.fromkeys([*scopes.assigned([loop.target, *loop.body]), *_changed_in_place(loop), *yields]))
+def changed_by(*code: ast.AST) -> list[str]:
+    """The variables that the code may change."""
+    yields = [YIELDED for node in scopes.own_nodes(code) if isinstance(node, ast.Yield | ast.YieldFrom)]
+    return list(dict.fromkeys([*scopes.assigned(code), *changed_in_place(*code), *yields]))
 
 
 def _only_grows(name: str, loop: ast.For, scope: scopes.Scope) -> bool:

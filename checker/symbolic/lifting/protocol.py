@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from precede.models import Message, Model, Packet, Signal, Step
@@ -30,10 +31,13 @@ from .loops import Interpreter
 from .operators import Obligation
 from .queues import Choice, Choices
 from .shapes import Cell, Fields, Fixed, Shape
+from .statements import Flow
 from .terms import PROCESS, RANK, Term
 from .values import Branch, Many, Outside, Row, Value
 
-SIGNAL = "signal"
+SIGNAL, TURN = "signal", "a turn of the loop"
+FIXED = (RANK(ME), t.shifted(RANK(ME), -1), t.COUNT)
+"""The numbers that a state may hold for good."""
 FROM = t.variable("from", PROCESS)
 """The process that transmitted the signal, or the relayed copy, that ME takes."""
 OWN_COPIES = "a step transmits its own messages to their destinations, or passes on the message that it receives"
@@ -70,9 +74,11 @@ class Move:
     cells: list[Cell] = field(default_factory=list)
     transmissions: list[Transmission] = field(default_factory=list)
     deliveries: list[Branch] = field(default_factory=list)
+    then: Handler | None = None
+    """The loop with which the same call of the method goes on (see `stepwise`)."""
 
 
-@dataclass
+@dataclass(eq=False)
 class Handler:
     """One method; `signal` has a handler for each `kind`. It is right provided that the `obligations` hold."""
 
@@ -107,6 +113,11 @@ class Protocol:
         """The handler of a method."""
         return next(one for one in self.handlers if (one.name, one.kind) == (name, kind))
 
+    @property
+    def loops(self) -> list[Handler]:
+        """The handlers whose moves are single turns of a loop."""
+        return [one for one in self.handlers if one.name == TURN]
+
     def kind_of(self, control: Value) -> int:
         """The kind of a signal. A new kind is added, or a known one widened, as needed."""
         shape = shapes.shape_of(control)
@@ -135,6 +146,20 @@ class MethodRun(Interpreter):
                 return t.ONE
         return super()._len(value)
 
+    def _sorted(self, iterable: Value, /, *, key: Value = None, reverse: Value = None) -> Many:
+        found = super()._sorted(iterable, key=key, reverse=reverse)
+        return replace(found, branches=tuple(b._replace(ahead=None) for b in found.branches))
+
+    def statement(self, node: ast.stmt) -> Flow:
+        """Run one statement. An assignment may have `:=` in the parts that always run."""
+        self.scope.testing = self.path if isinstance(node, ast.Assign) else None
+        return super().statement(node)
+
+    def handlers(self, model: Model, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
+        """Give the handler the moves of its method, and `split` it."""
+        handler.moves = list(moves_of(self, model, handler, found))
+        return self.split(handler, found)
+
     def split(self, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
         """The handler with this run. A subclass may move parts of the handler's steps into further handlers."""
         return [(handler, self)]
@@ -148,13 +173,11 @@ def lift_protocol(model: Model, load: str, interpreter: type[MethodRun] = Method
         before, runs, errors = (found.state, found.control, list(found.signals), found.relays), [], []
         for name, kind in _methods(found):
             handler = Handler(name, kind, place_of(getattr(model, name)))
-            run = interpreter(load, handler.place)
             try:
                 with located(handler.place):
-                    handler.moves = list(_moves(run, model, handler, found))
-                    for part in run.split(handler, found):
+                    for part in interpreter(load, handler.place).handlers(model, handler, found):
                         runs.append(part)
-                        _widen(found, part[0].moves)
+                        widen(found, part[0].moves)
             except Outside as error:
                 if name == "start":
                     raise
@@ -185,13 +208,14 @@ def _methods(found: Protocol) -> Iterator[tuple[str, int | None]]:
     yield "internal", None
 
 
-def _moves(run: Interpreter, model: Model, handler: Handler, found: Protocol) -> Iterator[Move]:
+def moves_of(run: Interpreter, model: Model, handler: Handler, found: Protocol, path: str = STATE) -> Iterator[Move]:
+    """Interpret a method for any state, whose functions are named by `path`."""
     method = run.attribute(model, handler.name)
     if handler.name == "start":
         run.choices = None
         yield Move((), t.TRUE, run.call(method, [RANK(ME), t.COUNT], {}))
         return
-    given = [shapes.generic(found.state, STATE)]
+    given = [shapes.generic(found.state, path)]
     if handler.kind is not None:
         if not defines(model, SIGNAL):
             raise Outside("the model transmits signals and takes none", "define `signal`").at(place_of(model.receive))
@@ -214,11 +238,10 @@ def _moves(run: Interpreter, model: Model, handler: Handler, found: Protocol) ->
         yield Move(bound, t.and_(answers, test), state, packets, delivered)
 
 
-def _widen(found: Protocol, moves: list[Move]) -> None:
+def widen(found: Protocol, moves: list[Move]) -> None:
+    """Let the shapes of the protocol have room for all that these moves store and transmit."""
     for move in moves:
-        found.state = shapes.join(
-            found.state, shapes.shape_of(move.state, (RANK(ME), t.shifted(RANK(ME), -1), t.COUNT))
-        )
+        found.state = shapes.join(found.state, shapes.shape_of(move.state, FIXED))
         for one in (branch.item for branch in v.branches(move.packets)):
             if v.is_a(one, Signal):
                 found.kind_of(one.items[2])

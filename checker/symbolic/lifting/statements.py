@@ -233,6 +233,8 @@ class Statements(Expressions):
                 return 1 if shadows else 1 + self._fresh(inner, within=True)
             case ast.List(parts):
                 return 1 + min((self._fresh(part, within) for part in parts), default=9)
+            case ast.IfExp(_, yes, no):
+                return min(self._fresh(yes, within), self._fresh(no, within))
             case ast.Dict([]):
                 return 10
             case ast.Call(ast.Name("list"), [ast.Call(ast.Name("map"), [ast.Name("list"), _])]):

@@ -1,0 +1,36 @@
+"""A model whose loops take several turns in one step, as a protocol with a handler for each distinct loop."""
+
+from __future__ import annotations
+
+from precede.models import Model
+
+from . import terms as t
+from .algorithm import ME
+from .protocol import Handler, Protocol, lift_protocol
+from .stepwise import Stepwise
+
+
+def lift_with_loops(model: Model, load: str) -> Protocol:
+    """As `lift_protocol`, but each turn of a loop over a buffer is a step. Raises Outside."""
+    protocol, distinct = lift_protocol(model, load, Stepwise), dict[object, Handler]()
+    same = {loop: distinct.setdefault(_content(loop), loop) for loop in protocol.loops}
+    protocol.handlers = [one for one in protocol.handlers if same.get(one, one) is one]
+    for move in (move for handler in protocol.handlers for move in handler.moves):
+        move.then = move.then and same[move.then]
+    return protocol
+
+
+def _content(loop: Handler) -> object:
+    """All that a handler says, whatever its variables are called: several methods may share a loop in a helper."""
+    found: list[object] = [loop.place, *(one.formula for one in loop.obligations)]
+    for choice in loop.choices:
+        found += ["head", *choice.names, choice.formula]
+    for move in loop.moves:
+        found += ["move", bool(move.then), *move.bound, move.guard, *(cell.value for cell in move.cells)]
+        for x in move.transmissions:
+            found += [x.kind, *x.branch.bound, x.branch.test, x.to, x.number, x.origin, *(c.value for c in x.cells)]
+        for one in move.deliveries:
+            found += ["delivery", *one.bound, one.test, *one.item.items]
+    free = dict.fromkeys(x for term in found if isinstance(term, t.Term) for x in term.free)
+    names = {x: t.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
+    return tuple(t.substitute(x, names) if isinstance(x, t.Term) else x for x in found)

@@ -1,0 +1,68 @@
+"""An interpreter that follows one path through the `if` statements, where the usual one merges both sides."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeVar
+
+from . import terms as t
+from .protocol import MethodRun
+from .solver import valid
+from .statements import Flow
+from .terms import Term
+from .values import Outside
+
+MOST_PATHS = 40
+
+
+class Path(MethodRun):
+    """`decisions` says which way each fork goes, and `guard` when the code takes this path."""
+
+    def __init__(self, load: str, place: tuple[str, int], decisions: Sequence[bool]) -> None:
+        super().__init__(load, place)
+        self.decisions, self.guard, self._forks = list(decisions), t.TRUE, 0
+
+    @property
+    def is_certain(self) -> bool:
+        """Whether the current code runs exactly once on this path."""
+        return self.path is t.TRUE and not self.depth
+
+    def forks_here(self) -> bool:
+        """Whether an `if` in the current function is a fork."""
+        return self.is_certain
+
+    def decide(self) -> bool:
+        """The next decision."""
+        self._forks += 1
+        self.decisions += [True] * (self._forks - len(self.decisions))
+        return self.decisions[self._forks - 1]
+
+    def fork(self, test: Term) -> bool:
+        """Whether the test is true on this path."""
+        cases = {True: test, False: t.not_(test)}
+        for answer, case in cases.items():
+            if case is not t.FALSE and valid(t.implies(self.guard, case)):
+                return answer
+        self.guard = t.and_(self.guard, cases[answer := self.decide()])
+        return answer
+
+    def need(self, condition: Term, text: str) -> None:
+        """Leave it to the proof to show that the condition holds here."""
+        super().need(t.implies(self.guard, condition), text)
+
+    def _if(self, test: Term, yes: Sequence[ast.stmt], no: Sequence[ast.stmt]) -> Flow:
+        return super()._if(t.constant(self.fork(test)) if self.forks_here() else test, yes, no)
+
+
+Taken = TypeVar("Taken", bound=Path)
+
+
+def every_path(follow: Callable[[list[bool]], Taken]) -> Iterator[Taken]:
+    """All paths; `follow` takes the first one that begins with the given decisions. Raises Outside."""
+    todo: list[list[bool]] = [[]]
+    for given in todo:
+        yield (path := follow(given))
+        todo += [[*path.decisions[:i], False] for i in range(len(given), len(path.decisions))]
+        if len(todo) > MOST_PATHS:
+            raise Outside(f"more than {MOST_PATHS} paths lead to a loop or through it", "use fewer `if` statements")

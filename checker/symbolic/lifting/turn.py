@@ -1,0 +1,167 @@
+"""One turn of a loop over a buffer, along one path.
+
+Where the code takes one of several entries (`ready[0]`, `min(ready)`, an inner `for`), the turn takes any of them,
+unless they stand in a queue. So the formulas allow more than Python does, and a proof covers every order.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+from . import scopes
+from . import terms as t
+from . import values as v
+from .algorithm import STATE
+from .loops import changed_by, changed_in_place
+from .paths import Path
+from .scopes import Scope
+from .solver import valid
+from .statements import Flow
+from .terms import Term
+from .values import Branch, Many, Outside, Row, Value
+
+ONE_ENTRY = "handle one entry in each turn, and leave the inner loop with `break`"
+
+
+class Turn(Path):
+    """Runs the `body` of a loop in its scope. The variables `lasting` hold parts of the state, or results.
+
+    An inner `for` may handle several entries. Each then counts as a turn of the outer loop, which is right provided
+    that handling one of the entries `offered` leaves the others on offer.
+    """
+
+    def __init__(self, outer: Path, body: Sequence[ast.stmt], lasting: Collection[str], decisions: list[bool]) -> None:
+        super().__init__(outer.load, outer.place, decisions)
+        self.scope, self.body, self.lasting, self._forking = outer.scope, body, lasting, [outer.scope]
+        self.iterators = list(outer.iterators)
+        self.offered: Branch | None = None
+        self.goes_on = False
+        self.results: dict[Any, Value] = {}
+        """The parts of the variables after the turn, by their places."""
+        self._heads: dict[int, tuple[Value, Value]] = {}
+        self._watched: tuple[Scope, int, set[str], list[Term]] | None = None
+
+    def forks_here(self) -> bool:
+        """Only the functions that have a loop over the buffer are followed path by path."""
+        return self.is_certain and any(self.scope is scope for scope in self._forking)
+
+    def run(self) -> None:
+        """Take the turn."""
+        reached, exits = self.block(self.body)
+        if reached.op != "const" or any(one.kind is ast.Return or one.test is not t.TRUE for one in exits):
+            raise Outside("the loop returns in several ways", "leave it with `break`, and return after it")
+        self.goes_on = all(one.kind is ast.Continue for one in exits)
+
+    def _any_of(self, items: Value) -> Value:
+        self.need(has := v.truth(items), "there is a first item")
+        *others, last = v.branches(items)
+        branch = next((b for b in others if self.decide()), last)
+        is_there = t.implies(self.path, branch.test)
+        self.guard = t.and_(*(x for x in t.conjuncts(self.guard) if x is not has or not self.is_certain), is_there)
+        return branch.item
+
+    def head(self, items: Value, alone: bool = False) -> Value:
+        """The head of a queue, and any item of another sequence."""
+        if alone or self.depth or not _are_entries(items):
+            return super().head(items, alone)
+        if items.ordered:
+            with suppress(Outside):
+                return super().head(items)
+        if id(items) not in self._heads or not self.is_certain:
+            found = self._any_of(items)
+            self._heads |= {id(items): (items, found)} if self.is_certain else {}
+            return found
+        return self._heads[id(items)][1]
+
+    def _best_item(self, op: str, items: Value, key: Value) -> Value:
+        if self.depth or not _are_entries(items):
+            return super()._best_item(op, items, key)
+        if key is not None:
+            self.each(items, lambda item: self.call(key, [item], {}))  # it must raise no error
+        return self._any_of(items)
+
+    def changed(self, value: Value, name: str, args: list[Value]) -> Value:
+        """The collection after the statement value.name(*args)."""
+        if name != "remove" or len(args) != 1 or not isinstance(value, Many) or value.kind is not list:
+            return super().changed(value, name, args)
+        twice = v.several(v.where(value, lambda item: v.equal(item, args[0])))
+        self.need(t.and_(v.contains(value, args[0]), t.not_(twice)), "the list has the item exactly once")
+        return replace(value, branches=v.where(value, lambda item: t.not_(v.equal(item, args[0]))), vector=False)
+
+    def statement(self, node: ast.stmt) -> Flow:
+        """Run one statement."""
+        if self._watched:
+            scope, depth, names, paths = self._watched
+            own = node.test if isinstance(node, ast.If) else node
+            if self.scope is scope and self.depth == depth and names.intersection(changed_by(own)):
+                paths.append(self.path)
+        if isinstance(node, ast.For) and self.is_certain:
+            leaves = any(isinstance(n, ast.Break | ast.Return) for n in scopes.own_nodes(node.body))
+            acts = self.scope is self._forking[0] and sum(name in self.lasting for name in changed_by(node)) > 1
+            if (leaves or acts) and _are_entries(items := self.value(node.iter)) and len(items.branches) == 1:
+                return self._search(node, items)
+        return super().statement(node)
+
+    def _search(self, node: ast.For, items: Many) -> Flow:
+        """Run a loop over entries for one of those that have an effect, or for none if there is none."""
+        (entry,), scope, targets = v.branches(self.items(items)), self.scope, scopes.assigned([node.target])
+        live = {name for name, value in scope.variables.items() if not isinstance(value, Outside)}
+        watched = live.intersection(changed_by(node)).difference(targets)
+        temporary = self._unknown([name for name in changed_by(node) if name not in watched])
+        scope.variables |= temporary
+        acts, goes_on = self._effect(node, entry, watched)
+        any_acts = t.exists(entry.bound, t.and_(entry.test, acts))
+        if not self.fork(any_acts):
+            return self.block(node.orelse)
+        self.guard = t.and_(*(x for x in t.conjuncts(self.guard) if x is not any_acts))
+        if repeats := not valid(t.not_(t.and_(acts, goes_on))):
+            self._require_independence(node, items)
+            self.offered = entry._replace(test=t.and_(self.guard, entry.test))
+            scope.variables |= self._unknown([name for name in changed_by(*self.body) if name not in self.lasting])
+            self._effect(node, entry, watched)
+        self.guard = t.and_(self.guard, entry.test, acts)
+        self._forking.append(scope)
+        flow = self._turn(node, entry.item)
+        if flow[0] is t.FALSE:
+            return self._resumed(flow, ast.Break)
+        if flow[1] or not repeats:
+            raise Outside("the inner loop ends in several ways", ONE_ENTRY)
+        scope.variables |= temporary
+        return self.block(node.orelse)
+
+    def _unknown(self, names: list[str]) -> dict[str, Outside]:
+        return {name: Outside(f"{name} depends on the order of this loop", ONE_ENTRY).at(self.place) for name in names}
+
+    def _effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term]:
+        """When the body changes a watched variable or leaves the loop; and when the loop goes on."""
+        scope, paths = self.scope, list[Term]()
+        before, self._watched = (dict(scope.variables), dict(scope.owned)), (scope, 1, watched, paths)
+        with self.assuming(entry.test, loops=1):
+            goes_on, exits = self._turn(node, entry.item)
+        (scope.variables, scope.owned), self._watched = before, None
+        return t.or_(*paths, *(t.and_(entry.test, one.test) for one in exits)), goes_on
+
+    def _require_independence(self, node: ast.For, items: Many) -> None:
+        """Raise Outside unless the rest of the outer loop could run between any two turns of this inner one."""
+        everywhere, here = ([*scopes.assigned(nodes), *changed_in_place(*nodes)] for nodes in (self.body, node.body))
+        if self.offered or len(self._forking) > 1 or self.scope is not self._forking[0]:
+            raise Outside("a turn has several loops over entries", ONE_ENTRY)
+        for name in self.lasting:
+            if everywhere.count(name) != here.count(name):
+                raise Outside(f"{name} changes both in this loop and around it", ONE_ENTRY)
+        is_shared = items.kind not in (tuple, frozenset) and not self._fresh(node.iter)
+        if is_shared and set(scopes.mentioned(node.iter)) & set(changed_in_place(node)):
+            raise Outside("the loop changes what it iterates over", "iterate over list(...) or sorted(...) of it")
+
+
+def _are_entries(items: Value) -> bool:
+    """Whether these are records from a set or a queue of the state."""
+    return isinstance(items, Many) and any(
+        isinstance(b.item, Row) and any(s.name.startswith(STATE) and ".entry" not in s.name for s in b.test.symbols)
+        for b in items.branches
+        if b.bound
+    )

@@ -1,0 +1,139 @@
+"""The variables that a loop changes: their parts, and the lists in which it collects results."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from precede.models import Message, Packet, Signal
+
+from . import shapes
+from . import terms as t
+from . import values as v
+from .solver import valid
+from .terms import Symbol
+from .values import Branch, Many, Outside, Row, Value
+
+Place = tuple[str | int, ...]
+"""The name of a variable, and the way to one of its parts through nested records."""
+
+
+def _has_parts(value: Value) -> bool:
+    if v.is_a(value, tuple) and isinstance(value, Row):
+        return bool(value.items) and not v.is_a(value.items[0], Message, Packet, Signal)
+    return isinstance(value, Row) and value.kind is not list
+
+
+def parts(value: Value, place: Place = ()) -> Iterator[tuple[Place, Value]]:
+    """The fields of nested records and tuples, each with its place. A tuple of messages or packets is one part."""
+    if _has_parts(value):
+        for i, item in enumerate(value.items):
+            yield from parts(item, (*place, i))
+    else:
+        yield place, value
+
+
+def parts_like(value: Value, model: Value, place: Place) -> Iterator[tuple[Place, Value]]:
+    """The parts of a value at the places at which `model` has its own. Raises Outside if it is built differently."""
+    if isinstance(value, Outside):
+        raise value
+    if not _has_parts(model):
+        yield place, value
+    elif isinstance(value, Row) and (value.kind, len(value.items)) == (model.kind, len(model.items)):
+        for i, both in enumerate(zip(value.items, model.items, strict=True)):
+            yield from parts_like(*both, (*place, i))
+    else:
+        raise Outside(f"the loop turns {v.noun(model)} into {v.noun(value)}", "keep the type of each variable")
+
+
+def with_parts(value: Value, new: Mapping[Place, Value], place: Place = ()) -> Value:
+    """The value with other parts at some places."""
+    if place in new or not _has_parts(value):
+        return new.get(place, value)
+    return Row(value.kind, tuple(with_parts(item, new, (*place, i)) for i, item in enumerate(value.items)))
+
+
+def symbols_in(value: Value) -> frozenset[Symbol]:
+    """The functions that a value mentions."""
+    return frozenset().union(*(term.symbols for term in v.terms_of(value)))
+
+
+def recast(value: Value, model: Value) -> Value:
+    """The same contents in the classes of `model`: for example a tuple of tuples as a list of lists."""
+    if v.is_vector(value) and v.is_vector(model):
+        return v.vector(model.kind, lambda p: recast(value.at(p), model.at(p)))
+    if not isinstance(value, Many) or not isinstance(model, Many):
+        return value
+    ordered, distinct = value.ordered and model.ordered, value.distinct or value.kind not in v.SETS
+    found = tuple(b if ordered else b._replace(ahead=None) for b in value.branches)
+    return Many(model.kind, found, distinct=distinct and len(found) == 1, ordered=ordered, ascending=model.ascending)
+
+
+def arbitrary(model: Value, name: str) -> Value:
+    """Any value that is built like `model`. A sequence has no entry twice. Raises Outside."""
+    is_sequence = v.is_a(model, tuple, list) and isinstance(model, Many) and not model.vector
+    stored = replace(model, kind=tuple if model.ordered else set, ascending=False) if is_sequence else model
+    return recast(shapes.generic(shapes.shape_of(stored), name), model)
+
+
+def has_type_of(value: Value, model: Value) -> bool:
+    """Whether code that was interpreted for `model` is right for the value too."""
+    if v.is_vector(model):
+        return v.is_vector(value) and value.kind is model.kind and has_type_of(value.at(t.FIRST), model.at(t.FIRST))
+    if isinstance(model, Many):
+        fits = isinstance(value, Many) and value.kind is model.kind
+        return fits and value.ordered >= model.ordered and value.ascending >= model.ascending
+    return not isinstance(model, t.Term) or (isinstance(value, t.Term) and value.sort == model.sort)
+
+
+def marked(branch: Branch, name: str) -> Branch:
+    """Each item of the branch any number of times. The function `name` shows what later code does with them."""
+    bound = (t.fresh(t.INT), *branch.bound)
+    ahead = Symbol(f"{name}.ahead", tuple(x.sort for x in bound) * 2, t.BOOL)
+    return Branch(bound, t.and_(Symbol(name, (t.INT,), t.BOOL)(bound[0]), branch.test), branch.item, ahead)
+
+
+def unknown_items(kind: type, name: str) -> Many:
+    """A list or a tuple to which code may append, and whose items it cannot use."""
+    return Many(kind, (marked(Branch((), t.TRUE, Ellipsis), name),), ordered=True)
+
+
+def kept_and_added(before: Many, after: Value) -> tuple[t.Term, list[Branch]]:
+    """What code did to a sequence of one branch: the test of the items that stay, and those that it put behind them.
+
+    Raises Outside if it did anything else.
+    """
+    (own,), kept, added = before.branches, list[t.Term](), list[Branch]()
+    error = Outside("the loop reorders or replaces the items of a list", "append to it, or leave items out")
+    if not v.is_a(after, before.kind):
+        raise error
+    for branch in v.branches(after):
+        if branch.ahead != own.ahead or len(branch.bound) != len(own.bound):
+            added.append(branch)
+            continue
+        test, item = v.substitute(v.pair(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
+        earlier = t.or_(*(t.exists(own.bound, x) for x in kept), *(b.test for b in added))
+        is_same = item is own.item or (Ellipsis not in (item, own.item) and valid(v.equal(item, own.item)))
+        if not is_same or not valid(t.not_(t.and_(earlier, test))):
+            raise error
+        kept.append(test)
+    return t.or_(*kept), added
+
+
+def appended(before: Many, after: Value) -> list[Branch]:
+    """The items that code has appended to `unknown_items`. Raises Outside if it did anything else."""
+    kept, added = kept_and_added(before, after)
+    if not valid(t.eq(kept, before.branches[0].test)):
+        raise Outside("the loop removes or reorders results of earlier turns", "only append to the list of results")
+    return added
+
+
+def free_in(value: Value) -> list[t.Term]:
+    """The variables of a value that none of its collections binds."""
+    if isinstance(value, Many):
+        found = [x for b in value.branches for x in free_in(v.pair(b.test, b.item)) if x not in b.bound]
+    elif isinstance(value, Row | v.Maybe):
+        found = [x for part in (value.items if isinstance(value, Row) else vars(value).values()) for x in free_in(part)]
+    else:
+        found = [x for term in v.terms_of(value) for x in term.free]
+    return list(dict.fromkeys(found))

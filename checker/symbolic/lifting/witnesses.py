@@ -1,0 +1,76 @@
+"""Values of variables that may make a formula true in a world, found from its tables and not by trying all."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from functools import lru_cache
+from itertools import product
+from typing import Any
+
+from . import terms as t
+from .terms import Term
+
+Values = dict[Term, int]
+Finder = Callable[[Any, Values], Iterable[Values]]
+"""From a World and the values of some variables, to the ways of adding values for others."""
+
+
+def witnesses(bound: tuple[Term, ...], test: Term, compiled: Callable[[Term], Any]) -> Callable[[Any, Values], Any]:
+    """A function that gives, once each and in ascending order, all values of `bound` that pass the test, and others."""
+    if len(bound) < 3:
+        return lambda world, values: product(*(world.domains[x.sort] for x in bound))
+    find = _finder(frozenset(bound), bound, test, compiled)
+
+    def candidates(world: Any, values: Values) -> list[tuple[int, ...]]:
+        found = {tuple([one[x] for x in bound]) for one in find(world, values)}
+        return sorted(at for at in found if all(y in world.domains[x.sort] for x, y in zip(bound, at, strict=True)))
+
+    return candidates
+
+
+@lru_cache(maxsize=10_000)
+def _finder(unknown: frozenset[Term], wanted: tuple[Term, ...], test: Term, compiled: Callable[[Term], Any]) -> Finder:
+    """Finds the `wanted` variables. The other `unknown` ones come from quantifiers within the test."""
+    left = [x for x in wanted if x in unknown]
+    parts = [part for part in t.conjuncts(test) if not unknown.isdisjoint(part.free)] if left else []
+
+    def rest(known: Iterable[Term]) -> Finder:
+        return _finder(unknown.difference(known), wanted, test, compiled)
+
+    def instead(part: Term, other: Term, more: Iterable[Term] = ()) -> Finder:
+        return _finder(unknown.union(more), wanted, t.and_(other, *(x for x in parts if x is not part)), compiled)
+
+    for x, value in (sides for part in parts if part.op == "=" for sides in (part.args, part.args[::-1])):
+        if x in unknown and unknown.isdisjoint(value.free):
+            return _by_equation(x, compiled(value), rest([x]))
+    for part in parts:
+        if part.op == "apply" and not unknown.isdisjoint(part.args):
+            return _by_table(part, unknown, rest(part.args))
+    for part in parts:
+        if part.op == "exists":
+            more, body = t.opened(part)
+            return instead(part, body, more)
+    for part in [part for part in parts if part.op == "or"][:1]:
+        parts = [x for x in parts if x.op != "or"]
+        return _by_cases([instead(part, case) for case in part.args])
+    return lambda w, v: (v | dict(zip(left, at, strict=True)) for at in product(*(w.domains[x.sort] for x in left)))
+
+
+def _by_equation(x: Term, value: Any, rest: Finder) -> Finder:
+    return lambda world, values: rest(world, {**values, x: value(world, values)})
+
+
+def _by_cases(cases: list[Finder]) -> Finder:
+    return lambda world, values: (found for case in cases for found in case(world, values))
+
+
+def _by_table(read: Term, unknown: frozenset[Term], rest: Finder) -> Finder:
+    new = [(i, x) for i, x in enumerate(read.args) if x in unknown]
+    known = [(i, x) for i, x in enumerate(read.args) if x.op == "var" and x not in unknown]
+
+    def find(world: Any, values: Values) -> Iterator[Values]:
+        for at, holds in world.tables.get(read.data, {}).items():
+            if holds and all(at[i] == values[x] for i, x in known):
+                yield from rest(world, values | {x: at[i] for i, x in new})
+
+    return find

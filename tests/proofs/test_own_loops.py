@@ -1,0 +1,103 @@
+"""`prove` for models whose loops deliver or transmit several messages in one step."""
+
+import inspect
+
+import pytest
+
+import provable_loops as loops
+import provable_protocols
+from precede import prove
+from precede.checker.question import ask
+from precede.checker.symbolic.induction import theorem
+from precede.checker.symbolic.induction.loop_conditions import ENDS, NONE_DUE
+from precede.checker.symbolic.induction.loop_samples import ObservedInTurns
+from precede.checker.symbolic.induction.network_samples import sample_protocol
+from precede.checker.symbolic.lifting.looping import lift_with_loops
+from precede.checker.symbolic.lifting.values import Outside
+from precede.models import Step
+
+sweep = pytest.mark.sweep
+FORMS = [loops.Walrus, loops.Progress, loops.ForElse, loops.Helpers, loops.Batches, loops.Matrix]
+SAFE = ["CausalOrder", "Integrity"]
+
+
+class Draining(provable_protocols.Inbox):
+    def receive(self, state, packet):
+        state, delivered = super().receive(state, packet).state, ()
+        while step := next(self.internal(state), None):
+            state, delivered = step.state, delivered + step.delivered
+        return Step(state, (), delivered)
+
+
+def changed(folder, name, old, new):
+    """The model of this name, with one piece of its text replaced."""
+    own = inspect.getsource(getattr(loops, name))
+    assert own.count(old) == 1
+    (folder / "changed.py").write_text(inspect.getsource(loops).replace(own, own.replace(old, new)))
+    return f"{folder / 'changed.py'}:{name}"
+
+
+def compared(model, spoil=lambda protocol: None):
+    question = ask(model)
+    spoil(protocol := lift_with_loops(question.calls.model, question.bounds.dests))
+    return sample_protocol(question.calls.loaded, protocol, question.bounds, print, [(3, 6)] * 2, ObservedInTurns)
+
+
+@pytest.mark.parametrize("model", FORMS)
+def test_each_step_of_python_is_a_move_followed_by_turns(model):
+    assert compared(model).calls > 30
+
+
+def test_formulas_that_stop_after_one_turn_differ_from_python():
+    def spoil(protocol):
+        for move in protocol.loops[0].moves:
+            move.then = None
+
+    with pytest.raises(Outside, match="receive differ from Python"):
+        compared(loops.Walrus, spoil)
+
+
+@sweep
+@pytest.mark.parametrize("model", [*FORMS, Draining])
+def test_every_form_is_proved(model):
+    found = prove(model, sends=2)
+    assert found.proved and "Delivery" in found.properties, found
+
+
+@pytest.mark.parametrize(("name", "old", "new", "message"), [
+    ("Walrus", "delivered += (packet.message,)", "delivered = (packet.message, *delivered)", "reorders"),
+    ("Walrus", "delivered += (packet.message,)", "delivered = (packet.message,)", "removes or reorders"),
+    ("Walrus", "(), delivered)", "(), tuple(sorted(delivered)))", "another order"),
+    ("Walrus", "(), delivered)", "(), delivered + delivered)", "another order"),
+    ("Walrus", "(), delivered)", "(), delivered if len(delivered) < 99 else ())", "several turns"),
+    ("Walrus", "(), delivered)", "(), tuple(m for m in delivered if max(clock) < 99))", "several turns"),
+    ("Walrus", "(p, clock)]", "(p, clock) and len(delivered) < 99]", "reads the list"),
+    ("Walrus", "(p, clock)]", "(p, state.clock)]", "not in the state"),
+    ("Walrus", "Node(clock, buffer)", "Node(tuple(t % 256 for t in clock), buffer)", "changed again after"),
+    ("Walrus", "Node(clock, buffer)", "Node(state.clock, buffer)", "carried from turn to turn"),
+    ("Progress", "sorted(buffer)", "buffer", "changes what it iterates over"),
+    ("Progress", "if deliverable", "if progress or deliverable", "progress depends on the order"),
+    ("Progress", "progress = False", "progress = False; buffer.discard(packet)", "in this loop and around it"),
+    ("Helpers", "(packet.message, *more)", "(*more, packet.message)", "another order"),
+])  # fmt: skip
+def test_a_loop_that_is_not_the_sum_of_its_turns_is_refused(tmp_path, name, old, new, message):
+    with pytest.raises(Outside, match=rf"changed.py, line \d+: .*{message}"):
+        lift_with_loops(ask(changed(tmp_path, name, old, new)).calls.model, "broadcast")
+
+
+@sweep
+@pytest.mark.parametrize(("name", "old", "new", "proved", "named"), [
+    ("Walrus", "(p, clock)]", "(p, clock) or p.message.number == 1000]", [], "as long as causal order demands"),
+    ("Matrix", "max(sent[k][d], stamp[k][d])", "max(sent[k][d], stamp[k][d] % 256)", [], "lost at a turn"),
+    ("Progress", "    progress = True\n        return", "    progress = p.sender < 50\n        return", SAFE, NONE_DUE),
+    ("Helpers", "if not deliverable", "if packet.to == 50 or not deliverable", SAFE, NONE_DUE),
+    ("Walrus", "buffer -= {packet}", "if packet.to == 50: continue\n            buffer -= {packet}", SAFE, ENDS),
+    ("Walrus", "        while ready := [p for p in buffer if deliverable(p, clock)]:\n",
+     "        turns = 0\n        while ready := [p for p in buffer if deliverable(p, clock) and turns < 100]:\n"
+     "            turns += 1\n", SAFE, NONE_DUE),
+    ("Batches", "buffer - {p}", "buffer - {p} if p.to < 50 else frozenset()", [], "stay as they are"),
+])  # fmt: skip
+def test_a_bug_that_no_run_shows_leaves_the_theorem_open(tmp_path, monkeypatch, name, old, new, proved, named):
+    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    found = prove(changed(tmp_path, name, old, new), sends=2, seeds=1)
+    assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
