@@ -64,7 +64,8 @@ def write_folder(question: Question, folder: Path) -> int:
 
     model = question.calls.loaded.name
     name = MODULES[model]
-    files = {folder / f"{module}.tla": source_of(module) for module in (*modules_of(name), "CausalMulticast")}
+    refined = ("CausalMulticast", *["SemanticMulticast"] * question.calls.model.semantic)
+    files = {folder / f"{module}.tla": source_of(module) for module in (*modules_of(name), *refined)}
     try:
         for file, text in files.items():
             if file.exists() and (not file.is_file() or file.read_text("utf-8", "replace") != text):

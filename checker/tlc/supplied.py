@@ -24,7 +24,8 @@ VARIABLES = re.compile(r"\bVARIABLES?\s+(\w+(?:\s*,\s*\w+)*)")
 RESERVED = re.compile(
     "i|to|msg|number|packet|Dests|entry|past|network|held|events|vars|Procs|Load|Groups|Channel|Self|Numbers|Max|Min|"
     "Init|Next|Spec|Send|Receive|Ready|Control|Nat|Int|Seq|Len|IN|IF|LET|NEW|ALL|STATE|DOMAIN|UNION|OTHER|HAVE|TAKE|"
-    "Each|Listed|Move|Internal|Head|Tail|Append|Range|With|Without|Place|Older|Queues|Packet|Signals?"
+    "Each|Listed|Move|Internal|Head|Tail|Append|Range|With|Without|Place|Older|Queues|Packet|Signals?|"
+    "dependsOn|Earlier|Happens|Semantic|Event|Latest|Within|Remote|DependsOn|EventCount"
 )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import dataclass
 from random import Random
 from typing import Any, NamedTuple
@@ -43,7 +43,11 @@ class Bound(NamedTuple):
 class Guesses:
     """The candidates about one slot. A truth value counts as 0 or 1, so that an implication is a bound too."""
 
-    def __init__(self, slot: Slot, worlds: list[World], load: str, tick: Callable[[str], None]) -> None:
+    def __init__(
+        self, slot: Slot, worlds: list[World], load: str, tick: Callable[[str], None],
+        templates: Iterable[Meaning] | None = None,
+    ) -> None:  # fmt: skip
+        """`templates` take the place of those in `meanings`."""
         self.slot, self.worlds, self.tick = slot, worlds, tick
         self.points = _points(slot, worlds)
         self._columns: dict[Term, Any] = {}
@@ -52,7 +56,9 @@ class Guesses:
         self.bounds: list[Bound] = []
         self.statements: list[tuple[Fact, Any]] = []
         self._confirmed: dict[Fact, bool] = {}
-        if slot.symbol.sort == PROCESS:
+        if templates is not None:
+            found = list(templates)
+        elif slot.symbol.sort == PROCESS:
             found = [Meaning(p, name) for p, name in slot.processes.items()]
         elif slot.symbol.sort == BOOL:
             found = list(meanings.truths(slot, load))
@@ -65,7 +71,7 @@ class Guesses:
         ]
         self._untried = iter(found)
         self._exact: Fact | None = None
-        for term, text, _ in meanings.statements(slot) if slot.symbol.sort == INT else ():
+        for term, text, _ in meanings.statements(slot) if slot.symbol.sort == INT and templates is None else ():
             self.statements += self._where_true(self._column(term) > 0, term, f"{slot.text} {text}")
 
     def _exact_meaning(self, lost: Container[Term | None]) -> Fact | None:

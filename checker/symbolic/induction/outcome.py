@@ -43,6 +43,10 @@ class Outcome:
     lost: dict[Fact, Condition] = field(default_factory=dict)
     uses: dict[Condition, tuple[Fact, ...]] = field(default_factory=dict)
     """Each condition that was proved, with the facts that its proof uses."""
+    notes: dict[str, str] = field(default_factory=dict)
+    """A sentence for each special word that facts may use."""
+    lemmas: list[str] = field(default_factory=list)
+    """Further arguments that are left to paper."""
     trace: Trace | None = None
     violation_code: int = VIOLATED
     outside: Outside | None = None
@@ -89,7 +93,7 @@ class Outcome:
     def on_paper(self) -> list[str]:
         """The arguments that Z3 is not asked for."""
         fair = FAIR if self.question.calls.model.direct else FAIR_STEPS
-        return [text for name, text in (("CausalOrder", FINITE), ("Delivery", fair)) if name in self.proved]
+        return [FINITE, *self.lemmas, *[fair] * ("Delivery" in self.proved)] if self.proved else []
 
     def lines(self) -> Iterator[str | Text]:
         """The answer for people."""
@@ -110,12 +114,13 @@ class Outcome:
             yield str(self.outside)
         else:
             word = "proved" if self.verdict == "proved" else "open: neither proved nor refuted"
-            yield f"{word} for {scope}, no self-addressed messages, no faults\n"
+            order = ", ordering only messages that depend on each other" * loaded.model.semantic
+            yield f"{word} for {scope}, no self-addressed messages, no faults{order}\n"
             yield from aligned([name, verdict, self._reason(name) or ""] for name, verdict in self.verdicts.items())
         if self.stopped:
             yield f"\nincomplete: {self.stopped}"
         if self.proved:
-            yield from _listed("the invariant", self.invariant)
+            yield from _listed("the invariant", self.invariant, self.notes)
             yield from self._grounds()
         if self.verdict != "proved" and self.holds_within_bound:
             yield from self._advice()
@@ -146,7 +151,7 @@ class Outcome:
             if len(self.lost) > 3:
                 yield f"  and {len(self.lost) - 3} more, which --json lists"
         elif self.reasons and not self.proved:
-            yield from _listed("true in the sampled runs, and not enough for a proof", self.guessed)
+            yield from _listed("true in the sampled runs, and not enough for a proof", self.guessed, self.notes)
         yield f"\nnothing is violated in the runs of {assumptions(self.question.bounds)}"
         if self.reasons:
             yield (
@@ -184,10 +189,11 @@ def _place(place: tuple[str, int] | None) -> dict[str, Any]:
     return dict(zip(("file", "line"), place or (None, None), strict=True))
 
 
-def _listed(title: str, facts: Sequence[Fact]) -> Iterator[str]:
+def _listed(title: str, facts: Sequence[Fact], notes: dict[str, str]) -> Iterator[str]:
     yield f"\n{title} (k and d are any processes, V[k] is the item of k, k.t is message t of k)"
     for holder, heading in HEADINGS.items():
         if texts := [f"    {fact.text}" for fact in facts if fact.holder == holder]:
             yield from (f"  {heading}", *texts)
+    yield from (f"  {note}" for word, note in notes.items() if any(word in fact.text for fact in facts))
     if any("required" in fact.text for fact in facts):
         yield '  a message to d is "required" until its delivery at d, or a later message to d, is in the causal past'

@@ -16,7 +16,7 @@ from ...history import Past
 from ...loading import LoadedModel
 from ...result import Event, ReceiveEvent, SendEvent
 from ...run import Run
-from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, Algorithm
+from ..lifting.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE, TO, Action, Algorithm
 from ..lifting.arrays import Situations
 from ..lifting.concrete import Reader, tabulate
 from ..lifting.evaluation import Tables, World
@@ -120,7 +120,7 @@ def sample(loaded: LoadedModel, algorithm: Algorithm, bounds: Bounds, tick: Call
     samples = Samples()
     for seed, (processes, sends) in enumerate(RUNS):
         larger = replace(bounds, processes=processes, sends=sends, sends_per_process=None)
-        walk = _Walk(Run(ModelCalls(loaded, larger), larger), algorithm, samples, seed)
+        walk = Walk(Run(ModelCalls(loaded, larger), larger), algorithm, samples, seed)
         while walk.step():
             tick(f"comparing the formulas with Python: {samples.values:,} values")
     return samples
@@ -134,7 +134,9 @@ def differing(method: str, state: Any) -> Outside:
     )
 
 
-class _Walk:
+class Walk:
+    """One random run, which adds to the samples."""
+
     def __init__(self, run: Run, algorithm: Algorithm, samples: Samples, seed: int) -> None:
         chance, self.compares = Random(seed), seed < len(COMPARED)
         self.haste, self.narrowness = chance.choice((0.5, 2, 4)), chance.choice((0.0, 2.0))
@@ -205,6 +207,7 @@ class _Walk:
         except (TypeError, ValueError, IndexError):
             raise differs from None
         world = world_of(algorithm, self.count, self._local(p), results=results, **about)
+        world.variables[DEPENDS_ON] = (steps[0].depends_on or 0) if steps else 0
         reader = Reader({cell.symbol: cell.value for cell in action.cells}, world)
         same = world.value(action.guard) == len(steps)
         for step in steps:

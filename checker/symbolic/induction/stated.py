@@ -42,14 +42,21 @@ class Past:
     process."""
 
 
-def _facts(test: Callable[[Term, Term, Term], Term]) -> Many:
+def facts_where(test: Callable[[Term, Term, Term], Term]) -> Many:
     """The set of all ((k, t), d) that pass a test."""
     k, t, d = f.fresh(PROCESS), f.fresh(INT), f.fresh(PROCESS)
     return Many(frozenset, (Branch((k, t, d), test(k, t, d), v.pair(v.pair(RANK(k), t), RANK(d))),))
 
 
-class _WithPasts(Interpreter):
+class WithPasts(Interpreter):
+    """An interpreter that also understands the `past` of a property."""
+
+    def past(self, holder: str) -> Row:
+        """The past of a state, or of a copy."""
+        return Row(Past, (holder, v.vector(tuple, CUTS[holder].known)))
+
     def attribute(self, owner: Value, name: str) -> Value:
+        """owner.name."""
         if not v.is_a(owner, Past):
             return super().attribute(owner, name)
         holder, counts = owner.items
@@ -59,18 +66,19 @@ class _WithPasts(Interpreter):
             sent = Row(Sent, (message(k, t), before, None, f.ZERO))
             return Many(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
         if holder and name == "delivered":
-            return _facts(lambda k, t, d: f.and_(DEST(k, t, d), within(t, CUTS[holder].seen(k, d))))
+            return facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, CUTS[holder].seen(k, d))))
         if name == "to" or (holder and name in ("delivered_at", "required")):
             return Method(name, owner)
         raise Outside(f"{name} of this past is read", "use sent, delivered, to, delivered_at and required of `past`")
 
     def method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """value.name(*args, **keywords)."""
         if not v.is_a(value, Past) or len(args) != (name != "required"):
             return super().method(value, name, args, keywords)
         holder, counts = value.items
         if name == "required":
-            return _facts(CUTS[holder].required)
-        addressed = _facts(lambda k, t, d: f.and_(DEST(k, t, d), within(t, counts.at(k))))
+            return facts_where(CUTS[holder].required)
+        addressed = facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, counts.at(k))))
         pairs = addressed if name == "to" else self.attribute(value, "delivered")
         there = v.where(pairs, lambda fact: v.equal(fact.items[1], args[0]))
         return Many(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))
@@ -81,12 +89,12 @@ class _WithPasts(Interpreter):
         return Fact(holder, f.forall([x for x in whole.free if x not in (ME, SENDER, NUMBER, TO)], whole), text)
 
 
-def fact_of(wanted: UserProperty, model: Model, algorithm: Algorithm | Protocol) -> Fact:
+def fact_of(wanted: UserProperty, model: Model, algorithm: Algorithm | Protocol, run: WithPasts | None = None) -> Fact:
     """A property of states or of packets as a formula. Raises Outside."""
-    holder, run = STATE if wanted.kind == "state" else CONTROL, _WithPasts()
+    holder, run = STATE if wanted.kind == "state" else CONTROL, run or WithPasts()
     given = {
         "model": model, "process": RANK(ME), "state": generic(algorithm.state, STATE),
-        "packet": packet(algorithm.control, TO), "past": Row(Past, (holder, v.vector(tuple, CUTS[holder].known))),
+        "packet": packet(algorithm.control, TO), "past": run.past(holder),
     }  # fmt: skip
     with located(place_of(wanted.function)):
         if wanted.kind not in ("state", "packet") or not wanted.needs <= given.keys():
@@ -106,9 +114,9 @@ def minimality(model: Model, algorithm: Algorithm | Protocol) -> list[Fact]:
     ):
         with located(place_of(getattr(model, name))):
             _require_no_relays(algorithm)
-            run = _WithPasts()
+            run = WithPasts()
             asserted = run.set_of(run.call(run.attribute(model, name), [argument], {}))
-            found.append(run.fact(holder, v.equal(asserted, _facts(required)), f"{name} are the required facts"))
+            found.append(run.fact(holder, v.equal(asserted, facts_where(required)), f"{name} are the required facts"))
     return found
 
 

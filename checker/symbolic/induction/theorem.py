@@ -38,6 +38,9 @@ from .network_search import NetworkSearch
 from .outcome import Outcome
 from .samples import Samples, sample, world_of
 from .search import Search
+from .weak_samples import WeakSamples, sample_weak
+from .weak_search import WeakSearch, needs_order
+from .weak_stated import WithWeakPasts
 
 PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 SOUGHT = ((3, 12), (4, 8), (6, 8))
@@ -64,6 +67,7 @@ def prove_model(
 ) -> Outcome:  # fmt: skip
     """Prove CausalOrder and the question's properties for any number of processes and messages.
 
+    CausalOrder is left out where the model does not claim it and the question names other properties.
     The question's bound is that of the explorations before and after the proof. `hints` are further candidates for the
     invariant. `effort` multiplies the work that Z3 may do. After `seconds`, or at Ctrl-C, the outcome is open.
     Raises UsageError for assumptions or properties that no proof covers, and the errors of a model or a property.
@@ -74,7 +78,10 @@ def prove_model(
     for name in question.properties:
         if isinstance(name, str) and name not in PROVABLE:
             raise UsageError(f"{name} cannot be proved: choose among {', '.join(PROVABLE)} with --property")
-    question = replace(question, properties=tuple(dict.fromkeys(("CausalOrder", *question.properties))))
+    if question.calls.model.semantic and "Minimality" in question.properties:
+        raise UsageError("Minimality cannot be proved under semantic order: name other properties with --property")
+    if needs_order(question):
+        question = replace(question, properties=tuple(dict.fromkeys(("CausalOrder", *question.properties))))
     outcome, started = Outcome(question, seeds), time.monotonic()
     try:
         _Attempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text).run()
@@ -98,6 +105,8 @@ class _Attempt:
         self.outcome, self.question, self.hints = outcome, outcome.question, hints
         self.effort, self.deadline, self.on_text = effort, deadline, on_text
         self.loaded, self.bounds = self.question.calls.loaded, self.question.bounds
+        self.is_weak = self.loaded.model.semantic or "CausalOrder" not in outcome.names
+        """Whether the proof must do without causal order."""
 
     def _tick(self, text: str) -> None:
         self.on_text(text)
@@ -153,7 +162,7 @@ class _Attempt:
         elif self.bounds.channel == "rendezvous":
             raise UsageError("a proof covers --channel rendezvous only for a model that says direct = False")
         else:
-            samples = sample(self.loaded, algorithm, self.bounds, self._tick)
+            samples = (sample_weak if self.is_weak else sample)(self.loaded, algorithm, self.bounds, self._tick)
         outcome.calls, outcome.values = samples.calls, samples.values
         for name, (bounds, schedule) in samples.violations.items():
             if name in outcome.names:
@@ -177,6 +186,10 @@ class _Attempt:
             ]
 
         rest = hints, self._tick, self.effort, self.deadline
+        if isinstance(algorithm, Algorithm) and isinstance(samples, WeakSamples):
+            self.weak = WeakSearch(self.question, algorithm, samples, *rest)
+            self.outcome.notes, self.outcome.lemmas = self.weak.notes(), self.weak.lemmas()
+            return self.weak
         if isinstance(algorithm, Algorithm):
             return Search(Conditions(algorithm, self.bounds), guesses(), *rest)
         buffers = tuple(f"{path}." for path, shape in collections(algorithm.state) if message_axis(shape) is not None)
@@ -188,7 +201,9 @@ class _Attempt:
         """The properties that Z3 proves, and the invariant of all of them."""
         outcome, model = self.outcome, self.loaded.model
         own = [p for p in (*self.question.properties, *self.hints) if not isinstance(p, str)]
-        wanted = {p.name: [stated.fact_of(p, model, algorithm)] for p in own}
+        wanted = {
+            p.name: [stated.fact_of(p, model, algorithm, WithWeakPasts(model) if self.is_weak else None)] for p in own
+        }
         hints = [fact for (fact,) in wanted.values()]
         if "Minimality" in outcome.names and self.question.calls.has_facts():
             wanted["Minimality"] = stated.minimality(model, algorithm)
@@ -219,9 +234,11 @@ class _Attempt:
         """Judge the invariant on the Python model, in every run within the bound, without Z3 and the lifted steps."""
 
         def holds(holder: str, **about: Any) -> bool:
-            world = world_of(algorithm, self.bounds.processes, **about)
+            worlds = (
+                self.weak.worlds(**about) if self.is_weak else [world_of(algorithm, self.bounds.processes, **about)]
+            )
             self.outcome.explored += 1
-            return all(world.value(fact.formula) for fact in facts if fact.holder == holder)
+            return all(world.value(fact.formula) for world in worlds for fact in facts if fact.holder == holder)
 
         wrong = f"the invariant that Z3 proved is false in a run; {OUR_FAULT}"
         if isinstance(algorithm, Protocol):

@@ -23,6 +23,8 @@ from .values import Branch, Many, Outside, Row, Value
 ME, SENDER, TO = (t.variable(name, PROCESS) for name in ("me", "sender", "to"))
 NUMBER = t.variable("number", INT)
 """ME takes the step. A copy is that of message NUMBER of SENDER to TO. ME is the sender, or else the destination."""
+DEPENDS_ON = t.variable("depends_on", INT)
+"""Under semantic order a step has one alternative for each value of this variable that passes its guard."""
 STATE, CONTROL = "state", "control"
 METHODS = ("start", "send", "receive")
 
@@ -52,6 +54,14 @@ class Algorithm:
     start: Action
     send: Action
     receive: Action
+    internal: Action | None = None
+    """The internal events of a `semantic` order, if the model has any."""
+    semantic: bool = False
+
+    @property
+    def actions(self) -> list[Action]:
+        """All methods."""
+        return [one for one in (self.start, self.send, self.receive, self.internal) if one]
 
 
 def message(sender: Term, number: Term) -> Row:
@@ -91,7 +101,7 @@ def lift(model: Model) -> Algorithm:
     control: Any = None
     for _ in range(8):  # a set that is empty at first shows its shape only after some steps
         before, actions = (state, control), []
-        for name in METHODS:
+        for name in (*METHODS, *["internal"] * defines(model, "internal")):
             action, run = Action(name, place_of(getattr(model, name))), Interpreter()
             run.place = action.place
             with located(action.place):
@@ -112,7 +122,9 @@ def lift(model: Model) -> Algorithm:
                 with run.assuming(DEST(ME, NUMBER, TO)):
                     action.cells += shapes.cells(control, action.control, CONTROL, run.need)
         action.obligations = run.obligations
-    return Algorithm(state, control, *(action for action, _ in actions))
+    start, send, receive, *more = (action for action, _ in actions)
+    internal = next((one for one in more if one.guard is not t.FALSE), None)
+    return Algorithm(state, control, start, send, receive, internal, model.semantic)
 
 
 def defines(model: Model, name: str) -> bool:
@@ -122,10 +134,11 @@ def defines(model: Model, name: str) -> bool:
 
 def require_causal_steps(model: Model) -> None:
     """Raise Outside for the kinds of models that no proof covers."""
+    has_internal = defines(model, "internal")
     for applies, name, what in (
-        (model.semantic, "receive", "the model orders only messages that depend on each other"),
+        (model.semantic and not model.direct, "receive", "the model has a semantic order and is not direct"),
         (defines(model, "joint"), "joint", "all processes take a step together"),
-        (model.direct and defines(model, "internal"), "internal", "a direct model has internal steps"),
+        (has_internal and model.direct and not model.semantic, "internal", "a direct model has internal steps"),
     ):
         if applies:
             raise Outside(what, "use `precede check`").at(place_of(getattr(model, name)))
@@ -138,27 +151,45 @@ def _interpret(run: Interpreter, model: Model, action: Action, state: Shape, con
         action.state = run.call(method, [RANK(ME), t.COUNT], {})
         return
     given = message(ME, NUMBER) if action.name == "send" else packet(control, ME)
-    action.guard, step = _only_step(run, run.call(method, [shapes.generic(state, STATE), given], {}))
+    answer = run.call(method, [shapes.generic(state, STATE), *[given] * (action.name != "internal")], {})
+    if action.name == "internal" and answer in (None, Row(tuple, ()), Row(list, ())):
+        action.guard, action.state = t.FALSE, shapes.generic(state, STATE)
+        return
+    action.guard, step = _only_step(run, answer, model.semantic)
     with run.assuming(action.guard):
         action.state, packets, delivered, depends_on, _ = map(run.present, step.items)
-        if depends_on is not None or not v.is_a(packets, tuple) or not v.is_a(delivered, tuple):
+        if (depends_on is not None) != model.semantic or not v.is_a(packets, tuple) or not v.is_a(delivered, tuple):
             raise Outside("the step is not Step(state, tuple of packets, tuple of messages)", "write it so")
         if action.name == "send":
             run.need(t.not_(v.truth(delivered)), "send delivers nothing")
             action.control = _control(run, packets, given)
+        elif action.name == "internal":
+            run.need(t.not_(t.or_(v.truth(packets), v.truth(delivered))), "internal transmits and delivers nothing")
         else:
             run.need(t.not_(v.truth(packets)), "receive transmits nothing")
             run.need(v.equal(delivered, v.pair(given.items[2])), "receive delivers the message of the packet")
 
 
-def _only_step(run: Interpreter, answer: Value) -> tuple[Term, Row]:
+def _only_step(run: Interpreter, answer: Value, semantic: bool) -> tuple[Term, Row]:
     answers, answer = v.optional(answer)
     steps = [] if answer is None else list(v.branches(v.pair(answer) if v.is_a(answer, Step) else run.items(answer)))
     if not steps or not all(v.is_a(b.item, Step) for b in steps):
         raise Outside("the method gives no Step", "return a Step, or None while it has to wait")
-    if any(b.bound or not all(valid(t.not_(t.and_(a.test, b.test))) for a in steps[:i]) for i, b in enumerate(steps)):
+    if semantic:
+        steps = [_depending(b) for b in steps]
+        with run.assuming(answers):
+            run.need(t.not_(v.several(steps)), "there is at most one alternative for each value of depends_on")
+    elif any(b.bound or not all(valid(t.not_(t.and_(a.test, b.test))) for a in steps[:i]) for i, b in enumerate(steps)):
         raise Outside("the method gives several alternatives", "make each a reading, and prove them one by one")
     return t.and_(answers, t.or_(*(b.test for b in steps))), v.first_of([(b.test, b.item) for b in steps])
+
+
+def _depending(steps: Branch) -> Branch:
+    """The one of these steps that depends on event DEPENDS_ON."""
+    solution, test = t.solve(steps.bound, t.and_(t.eq(v.number(steps.item.items[3]), DEPENDS_ON), steps.test))
+    if len(solution) < len(steps.bound):
+        raise Outside("depends_on does not tell the alternatives apart", "write Step(..., depends_on=p) for p in ...")
+    return Branch((), test, v.substitute(steps.item, solution))
 
 
 def _control(run: Interpreter, packets: Value, sent: Row) -> Value:

@@ -114,6 +114,8 @@ class Operators:
         found = self.members(value)
         pairs = tuple(b._replace(item=v.pair(*self.unpacked(b.item, 2))) for b in v.branches(found))
         if isinstance(found, Many):
+            if len(pairs) == 1 and pairs[0].bound == pairs[0].item.items[:1] and pairs[0].bound[0].sort == t.BOOL:
+                return Many(dict, pairs, distinct=True)  # a value for False and one for True, which may be steps
             keys = [b._replace(bound=b.bound[:-1], item=b.item.items[0]) for b in pairs]
             numeric = all(isinstance(x, Term) for b in keys for x in leaves(b.item))
             last_wins = numeric and found.by_variables and begins_with_variables(keys)  # as in `without_repeats`
@@ -128,10 +130,12 @@ class Operators:
         both = Many(dict, (*v.branches(new), *v.where(old, lambda item: t.not_(v.contains(new, item.items[0])))))
         return without_repeats(both, self.need) if any(b.bound for b in both.branches) else both
 
-    def unpacked(self, value: Value, count: int) -> tuple[Value, ...]:
-        """The values that `a, b = value` assigns."""
+    def unpacked(self, value: Value, count: int, star: int | None = None) -> tuple[Value, ...]:
+        """The values that `a, b = value` assigns; `star` is the place of a target such as `*rest`."""
         row = self.members(value)
-        if count == 1 and isinstance(row, Many):
+        if star is not None and isinstance(row, Row) and (end := star + len(row.items) - count + 1) >= star:
+            return (*row.items[:star], Row(list, row.items[star:end]), *row.items[end:])
+        if count == 1 and star is None and isinstance(row, Many):
             return (self.head(self.items(row), alone=True),)
         if not isinstance(row, Row) or len(row.items) != count:
             raise Outside(f"{v.noun(row)} is unpacked into {count} values")

@@ -277,8 +277,9 @@ class Statements(Expressions):
                 self.assign(first, self.item(items, t.ZERO))
                 self.assign(rest, self.sliced(items, t.ONE, None), 1)
             case ast.Tuple(parts) | ast.List(parts):
-                for part, item in zip(parts, self.unpacked(value, len(parts)), strict=True):
-                    self.assign(part, item)
+                star = next((i for i, part in enumerate(parts) if isinstance(part, ast.Starred)), None)
+                for part, item in zip(parts, self.unpacked(value, len(parts), star), strict=True):
+                    self.assign(part.value if isinstance(part, ast.Starred) else part, item)
             case ast.Subscript(owner, index):
                 self._change(owner, self.with_item(self.value(owner), self.value(index), value), fresh)
             case _:

@@ -11,8 +11,9 @@ from precede.models import Model
 from ...bounds import Bounds
 from ...loading import LoadedModel
 from ...tlc.supplied import GENERATED
+from . import tla_semantic as semantic
 from . import values as v
-from .algorithm import CONTROL, ME, NUMBER, SENDER, STATE, TO, Action, lift, packet
+from .algorithm import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, STATE, TO, Action, lift, packet
 from .loops import Interpreter
 from .shape_types import AnyOrder, parts
 from .shapes import generic, part_of
@@ -68,6 +69,9 @@ def module_text(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
     standard = "Integers"
     if loaded.model.direct and "Listed(" in body:  # CausalTransport has both
         standard, body = "Integers, Sequences", "Range(s_) == {s_[n_] : n_ \\in DOMAIN s_}\n\n" + body
+    helpers = HELPERS
+    if loaded.model.semantic:
+        standard, helpers = f"SemanticHistory, {standard}", HELPERS | {"Numbers": semantic.NUMBERS}
     chosen = [
         *(id + letter for id, letter in loaded.readings.items()),
         *(f"{n}={x}" for n, x in loaded.settings.items()),
@@ -82,9 +86,10 @@ def module_text(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
             [f"VARIABLES {', '.join(module.variables)} \\* each has one value for each process"]
             * bool(module.variables)
         ),
-        f"vars == <<{', '.join([module.base_variables, *module.variables])}>>",
+        *[semantic.VARIABLE] * loaded.model.semantic,
+        f"vars == <<{', '.join([module.base_variables, *['events'] * loaded.model.semantic, *module.variables])}>>",
     ]
-    return "\n\n".join([*head, *(text for word, text in HELPERS.items() if word in body), body]) + f"\n{'=' * 79}\n"
+    return "\n\n".join([*head, *(text for word, text in helpers.items() if word in body), body]) + f"\n{'=' * 79}\n"
 
 
 class _Module:
@@ -98,10 +103,10 @@ class _Module:
             raise Outside(what, "store a frozenset, or tuple(sorted(...))").at(self.algorithm.send.place)
 
     def _define(self, name: str, parameters: str, value: Value) -> str:
-        me, to, msg = ("packet.to", "packet.to", "packet.msg") if parameters == "packet" else ("i", "to", "msg")
+        me, to, msg = ("packet.to", "packet.to", "packet.msg") if "packet" in parameters else ("i", "to", "msg")
         roots = {path: (f"{variable}[{me}]", shape) for variable, (_, path, shape) in self.variables.items()}
         roots[CONTROL] = "packet.control", self.algorithm.control
-        given = {ME: me, TO: to, SENDER: f"{msg}.sender", NUMBER: f"{msg}.number"}
+        given = {ME: me, TO: to, SENDER: f"{msg}.sender", NUMBER: f"{msg}.number", DEPENDS_ON: "dependsOn"}
         return Writer(roots, given, f"{msg}.dests", self.variables).definition(f"{name}({parameters})", value)
 
     def _step(self, action: Action, parameters: str, me: str, text: str) -> Iterator[str]:
@@ -116,11 +121,32 @@ class _Module:
         yield text
 
     def parts(self) -> Iterator[str]:
-        algorithm, init = self.algorithm, "Init ==\n    /\\ SystemInit"
+        algorithm, init = self.algorithm, "Init ==\n    /\\ SystemInit" + semantic.INIT * self.model.semantic
         for variable, (place, _, _) in self.variables.items():
             yield self._define(f"{variable}_at_start", "i", part_of(algorithm.start.state, place))
             init += f"\n    /\\ {variable} = [i \\in Procs |-> {variable}_at_start(i)]"
         yield init
+        yield from self._semantic_steps() if self.model.semantic else self._steps()
+        with suppress(Outside):  # the model states no facts, or none that can be lifted: TLC leaves Minimality out
+            yield from [
+                self._define("StateFacts", "i", self._facts("state_facts", generic(algorithm.state, STATE))),
+                self._define("PacketFacts", "packet", self._facts("packet_facts", packet(algorithm.control, TO))),
+                MINIMALITY,
+            ]
+
+    def _semantic_steps(self) -> Iterator[str]:
+        yield semantic.EVENTS
+        for action in self.algorithm.actions[1:]:
+            comment, guard, parameters, me, text = semantic.STEPS[action.name]
+            yield f"{RULE}\n(* {action.name}: {comment} *)"
+            yield self._define(guard, parameters, action.guard)
+            if action.name == "send":
+                yield self._define("Control", f"{parameters}, to", action.control)
+            yield from self._step(action, parameters, me, text)
+        yield f"{RULE}\n{semantic.system(SYSTEM, bool(self.algorithm.internal))}"
+
+    def _steps(self) -> Iterator[str]:
+        algorithm = self.algorithm
         yield f"{RULE}\n(* send: process i sends msg, and the copy to `to' carries Control. *)"
         yield self._define("CanSend", "i, msg", algorithm.send.guard)
         yield self._define("Control", "i, msg, to", algorithm.send.control)
@@ -129,12 +155,6 @@ class _Module:
         yield self._define("Ready", "packet", algorithm.receive.guard)
         yield from self._step(algorithm.receive, "packet", "packet.to", RECEIVE)
         yield f"{RULE}\n{SYSTEM}"
-        with suppress(Outside):  # the model states no facts, or none that can be lifted: TLC leaves Minimality out
-            yield from [
-                self._define("StateFacts", "i", self._facts("state_facts", generic(algorithm.state, STATE))),
-                self._define("PacketFacts", "packet", self._facts("packet_facts", packet(algorithm.control, TO))),
-                MINIMALITY,
-            ]
 
     def _facts(self, method: str, argument: Value) -> v.Many:
         run = Interpreter()

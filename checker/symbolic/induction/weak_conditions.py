@@ -1,0 +1,127 @@
+"""What Z3 must show of a direct model that keeps a weaker order than causal order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import cache
+from typing import NamedTuple
+
+from ...bounds import Bounds
+from ..lifting import terms as f
+from ..lifting.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, Algorithm
+from ..lifting.terms import Term
+from . import weak_pasts as w
+from .clocks import LATEST
+from .conditions import NO_LONGER, Condition, Theory, mentions
+from .guesses import Fact
+from .weak_pasts import CHOSEN, COPY, DEPENDS, HERE, IN_TURN, Barriers
+
+AWAITED = "the awaited messages"
+WAITS: dict[str, w.Function] = {
+    "no message of a third process": lambda k: f.ZERO,
+    "the messages up to those that its sender had delivered": lambda k: COPY.past.seen(k, SENDER),
+    AWAITED: COPY.awaited.known,
+}
+"""For how many messages of k a copy may wait. None of these counts falls from one message of a sender to the next."""
+
+
+class Plan(NamedTuple):
+    """How the proof goes. Random runs suggest it; a wrong plan leaves a condition unproved.
+
+    `in_order` says why a process delivers the messages of a sender in their order: the `guard` sees to it, or the
+    `channel`; it is empty if they may overtake each other. `waits` is a key of WAITS or empty, and needs `in_order`.
+    """
+
+    in_order: str = ""
+    waits: str = ""
+    barriers: Barriers = Barriers()
+
+
+class WeakConditions(Theory):
+    """The conditions for the properties `names`. The induction runs up to the first step that departs from the plan,
+    and the goals of every property show that there is no such step."""
+
+    def __init__(self, algorithm: Algorithm, bounds: Bounds, plan: Plan, names: Sequence[str]) -> None:
+        super().__init__(bounds.dests)
+        assert plan.in_order or not plan.waits
+        self.algorithm, self.plan, send, receive = algorithm, plan, algorithm.send, algorithm.receive
+        self._axioms = cache(lambda step, load: [self._ordered(x) for x in w.axioms(step, load)])
+        self._delivering = (*[IN_TURN] * bool(plan.in_order), *([w.has_all(WAITS[plan.waits])] if plan.waits else []))
+        tried = (f.substitute(receive.guard, {DEPENDS_ON: x}) for x in (f.ZERO, HERE.events(ME)))
+        self._ready = f.or_(*tried, f.exists([DEPENDS_ON], receive.guard))
+        k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
+        due: tuple[Term, ...] = (f.forall([k, t], f.not_(f.and_(COPY.past.goes(k, t, ME), w.missing(k, t)))),)
+        due = (IN_TURN, w.has_all(COPY.past.known)) if plan.in_order else due
+        own = dict.fromkeys(("Delivery", "NoNeedlessDelay"), _at(receive, due, self._ready, NO_LONGER))
+        if algorithm.semantic:
+            needed = f.and_(DEPENDS(SENDER, CHOSEN, k, t), w.missing(k, t))
+            early, text = (*self._delivering, needed, *mentions(receive.guard.symbols, k, t)), "on which it depends"
+            own["CausalOrder"] = _at(receive, early, f.not_(receive.guard), f"a copy waits for the messages {text}")
+            none = f.not_(f.exists([k, t], needed))
+            own["NoNeedlessDelay"] = _at(receive, (none,), self._ready, f"a copy waits only for messages {text}")
+        assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
+        common = [*self._as_planned(bounds.channel), *self._obligations()]
+        self.goals = {name: [*([own[name]] if name in own else []), *common] for name in names}
+        self.absurd = [
+            [_at(send, (*self._taken(send), DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
+            [_at(receive, self._taken(receive), f.FALSE, "no delivery happens")],
+        ]
+
+    def _as_planned(self, channel: str) -> Iterator[Condition]:
+        """That each delivery is in turn, and comes after the messages for which the plan lets it wait.
+
+        The channel `fifo` offers the oldest copy that is ready. If a copy is ready exactly when these messages are
+        delivered, the oldest copy of a channel is ready whenever a younger one is, so the channel keeps the order.
+        """
+        receive, (in_order, waits, _) = self.algorithm.receive, self.plan
+        offered, held = (IN_TURN,) * (channel == "fifo-delivery"), f.not_(receive.guard)
+        k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
+        if waits:
+            last = [w.last_missing(k, t), *mentions(receive.guard.symbols, k, t)] * (waits == AWAITED)
+            yield _at(receive, (*offered, f.not_(w.has_all(WAITS[waits])), *last), held, f"a copy waits for {waits}")
+        if waits and in_order == "channel" and channel == "fifo":
+            yield _at(receive, self._delivering, self._ready, f"a copy waits for {waits}, and for no others")
+        elif in_order and not offered:
+            previous = mentions(receive.guard.symbols, SENDER, LATEST(SENDER, COPY.past.known(SENDER), ME))
+            yield _at(receive, (f.not_(IN_TURN), *previous), held, "a copy waits for the earlier ones of its sender")
+
+    def _obligations(self) -> Iterator[Condition]:
+        earlier = f.and_(f.le(f.ZERO, DEPENDS_ON), f.le(DEPENDS_ON, HERE.events(ME)))
+        for action in self.algorithm.actions:
+            for formula, text, place in dict.fromkeys(action.obligations):
+                yield Condition(action.name, place, (), formula, text)
+            if self.algorithm.semantic and action.name != "start":
+                yield _at(action, (action.guard,), earlier, "depends_on is 0 or the number of an earlier event")
+
+    def _taken(self, action: Action) -> tuple[Term, ...]:
+        """What is true when ME takes this step."""
+        return action.guard, *(self._delivering if action.name == "receive" else ())
+
+    def _keeping(self, fact: Fact) -> Iterator[Condition]:
+        is_copy = fact.holder == CONTROL
+        formula = self._ordered(f.substitute(fact.formula, {SENDER: ME}))
+        for action in [self.algorithm.send] if is_copy else self.algorithm.actions:
+            after = w.after(action.name, self.plan.barriers) | {cell.symbol: cell.value for cell in action.cells}
+            assumed = [*self._taken(action), *[DEST(ME, NUMBER, TO)] * is_copy]
+            if about := formula.symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO} if action.name != "start" else None:
+                assumed += [one for one in w.dependencies(action.name) if one.symbols & about]
+            yield _at(action, tuple(assumed), f.expand(formula, after), fact.text)
+
+    def _ordered(self, term: Term) -> Term:
+        return f.expand(term, w.IN_ORDER) if self.plan.in_order else term
+
+    def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
+        """What is given at the step, with only the axioms of functions that occur; the goal; and the facts."""
+        assert all(fact.holder in condition.holders for fact in facts)
+        known = [self._ordered(f.substitute(fact.formula, {TO: ME})) for fact in facts]
+        goal, *assumed = map(self._ordered, (condition.goal, *condition.assumed))
+        symbols = goal.symbols.union(*(x.symbols for x in (*known, *assumed)), {LATEST, DEST, f.COUNT.data})
+        symbols |= {view.past.known(ME).data for view in (HERE, COPY)}
+        if symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO}:
+            symbols |= {CHOSEN.data, *(view.events(ME).data for view in (HERE, COPY))}
+        given = [*(x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols), *assumed]
+        return list(map(self.under_load, given)), self.under_load(goal), list(map(self.under_load, known))
+
+
+def _at(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) -> Condition:
+    return Condition(action.name, action.place, assumed, goal, text)

@@ -1,0 +1,301 @@
+"""The theory of pasts for orders that are weaker than causal order. The message k.t is message number t of process k.
+
+Unlike `clocks`, it does not assume causal order: a process may know of a message to it that it has not delivered. It
+adds the events of semantic order with their dependencies, and barriers.
+
+A barrier is a send or an internal event after which messages wait for its whole causal past. The messages in the past
+of a known barrier are "awaited". Barriers are auxiliary: whichever events are chosen, the theory stays true.
+tests/proofs/test_weak_pasts.py holds every axiom and every step against random runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from ..lifting.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE
+from ..lifting.terms import (
+    BOOL,
+    FALSE,
+    INT,
+    PROCESS,
+    ZERO,
+    Symbol,
+    Term,
+    and_,
+    arithmetic,
+    constant,
+    eq,
+    exists,
+    forall,
+    implies,
+    ite,
+    le,
+    lt,
+    not_,
+    or_,
+    shifted,
+)  # fmt: skip
+from . import clocks
+from .clocks import AMOUNT, CLOCK, LATEST, d, k, larger, q, t, u, within
+
+Function = Callable[..., Term]
+
+DEPENDS = Symbol("depends", (PROCESS, INT, PROCESS, INT), BOOL)
+"""depends(q, u, k, t): event u of q is the send of k.t, or depends on that send."""
+HIGHEST = Symbol("highest", (PROCESS, INT, PROCESS), INT)
+"""highest(q, u, k): the highest t with depends(q, u, k, t), or 0."""
+HIGHEST_TO = Symbol("highest to", (PROCESS, INT, PROCESS, PROCESS), INT)
+"""highest to(q, u, k, d): the same among the messages to d."""
+SEEN_BEFORE = Symbol("seen before", (PROCESS, INT, PROCESS, PROCESS), INT)
+DELIVERED_BEFORE = Symbol("delivered before", (PROCESS, INT, PROCESS, INT, PROCESS), BOOL)
+"""`seen` and `delivered` of the past of a send; the first two arguments are its message."""
+CHOSEN = Symbol("the copy depends on", (), INT)()
+"""The `depends_on` of the copy's send."""
+IS_BARRIER = Symbol("the copy is a barrier", (), BOOL)()
+
+
+class Barriers(NamedTuple):
+    """Which sends and which internal events are barriers, as tests of the state before them and of DEPENDS_ON.
+
+    The message of a barrier becomes awaited at once `at_sender`, and `at_receiver` with its delivery; or only with the
+    next barrier.
+    """
+
+    send: Term = FALSE
+    internal: Term = FALSE
+    at_sender: bool = False
+    at_receiver: bool = False
+
+
+class Part(NamedTuple):
+    """A causal past, or its awaited part. Each field is the number of a message of k, or 0."""
+
+    known: Function
+    """known(k): the latest that is in this part."""
+    seen: Function
+    """seen(k, d): the highest that d is known to have sent or delivered, but at most known(k)."""
+    covered: Function
+    """covered(k, d): the highest for which a message to d in this part waits, being awaited or of the same sender."""
+
+    def goes(self, k: Term, t: Term, d: Term) -> Term:
+        """k.t is in this part and goes to d."""
+        return and_(le(t, self.known(k)), DEST(k, t, d))
+
+    def outstanding(self, k: Term, t: Term, d: Term) -> Term:
+        """k.t is in this part and goes to d, and is neither seen nor covered there."""
+        return and_(self.goes(k, t, d), lt(self.seen(k, d), t), lt(self.covered(k, d), t))
+
+
+def _combined(how: Callable[[Term, Term], Term], a: Part, b: Part) -> Part:
+    def field(x: Function, y: Function) -> Function:
+        return lambda *at: how(x(*at), y(*at))
+
+    return Part._make(map(field, a, b))
+
+
+class View(NamedTuple):
+    """What a process knows; for a copy, what its sender knew just before the send, but after its barrier."""
+
+    past: Part
+    awaited: Part
+    events: Function
+    """events(k): how many events of k are in the past."""
+    delivered: Function
+    """delivered(k, t, d): the delivery of k.t at d is in the past."""
+
+    @property
+    def functions(self) -> tuple[Function, ...]:
+        """All fields in a row."""
+        return (*self.past, *self.awaited, self.events, self.delivered)
+
+    def after_barrier(self, test: Term) -> View:
+        """The whole past is awaited if the test holds."""
+        return self._replace(awaited=_combined(lambda a, b: ite(test, a, b), self.past, self.awaited))
+
+    def after_event(self, owner: Term) -> View:
+        """With one more event of this process."""
+        return self._replace(events=lambda k: ite(eq(k, owner), shifted(self.events(k), 1), self.events(k)))
+
+    def after_send(self, sender: Term) -> View:
+        """After the sender has sent its message NUMBER."""
+        known, seen, covered = self.past
+
+        def waited(k: Term) -> Term:
+            return ite(eq(k, sender), known(k), self.awaited.known(k))
+
+        past = Part(
+            lambda k: ite(eq(k, sender), NUMBER, known(k)),
+            lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), NUMBER, seen(k, d)),
+            lambda k, d: ite(DEST(sender, NUMBER, d), larger(covered(k, d), waited(k)), covered(k, d)),
+        )
+        return self._replace(past=past).after_event(sender)
+
+    def after_delivery(self, sent: View) -> View:
+        """After ME has delivered the copy; `sent` is the view just after its send."""
+        past, awaited = _combined(larger, self.past, sent.past), _combined(larger, self.awaited, sent.awaited)
+
+        def here(k: Term) -> Term:
+            return ite(eq(k, SENDER), larger(self.past.seen(k, ME), NUMBER), self.past.seen(k, ME))
+
+        return View(
+            past._replace(seen=lambda k, d: ite(eq(d, ME), here(k), past.seen(k, d))),
+            awaited._replace(
+                seen=lambda k, d: ite(eq(d, ME), arithmetic("min", here(k), awaited.known(k)), awaited.seen(k, d))
+            ),
+            lambda k: larger(self.events(k), sent.events(k)),
+            lambda k, t, d: or_(self.delivered(k, t, d), sent.delivered(k, t, d), and_(_is(SENDER, k, t), eq(d, ME))),
+        ).after_event(ME)
+
+    def axioms(self) -> Iterator[Term]:
+        """What is true of every view."""
+        known, seen, _ = self.past
+        for part in (self.past, self.awaited):
+            yield forall([k], and_(le(ZERO, part.known(k)), le(part.known(k), known(k))))
+            for count in (part.seen(k, d), part.covered(k, d)):
+                yield forall([k, d], and_(le(ZERO, count), le(count, part.known(k))))
+        is_message = or_(eq(seen(k, d), ZERO), DEST(k, seen(k, d), d))
+        yield forall([k, d], ite(eq(k, d), eq(seen(k, d), known(k)), is_message))
+        yield forall([k, d], le(self.awaited.seen(k, d), seen(k, d)))
+        yield forall([k], le(ZERO, self.events(k)))
+        yield forall([k, t, d], implies(self.delivered(k, t, d), self.past.goes(k, t, d)))
+        happened = le(u, self.events(q))
+        yield forall([q, u, k, t], implies(and_(happened, DEPENDS(q, u, k, t)), le(t, known(k))))
+        yield forall([q, u, k], implies(happened, le(HIGHEST(q, u, k), known(k))))
+        yield forall([q, u, k, d], implies(happened, le(HIGHEST_TO(q, u, k, d), known(k))))
+        yield forall([q, u, k], implies(within(u, known(q)), le(CLOCK(q, u, k), known(k))))
+
+
+def _is(sender: Term, k: Term, t: Term) -> Term:
+    return and_(eq(k, sender), eq(t, NUMBER))
+
+
+def symbols_of(holder: str) -> list[Symbol]:
+    """The `functions` of the view of a state, or of a copy."""
+    sizes = {"known": 1, "last seen": 2, "waited for": 2}
+    sizes |= {f"awaited and {name}": size for name, size in sizes.items()} | {"events": 1}
+    counters = [Symbol(f"{name} of {holder}", (PROCESS,) * size, INT) for name, size in sizes.items()]
+    return [*counters, Symbol(f"delivered of {holder}", DEST.takes, BOOL)]
+
+
+def _view(functions: Sequence[Any]) -> View:
+    return View(Part(*functions[:3]), Part(*functions[3:6]), *functions[6:])
+
+
+HERE, COPY = _view(symbols_of(STATE)), _view(symbols_of(CONTROL))
+VIEWS = {STATE: HERE, CONTROL: COPY}
+
+
+def _becoming(holder: str, view: View) -> dict[Symbol, Term]:
+    return {symbol: field(*symbol.axes) for symbol, field in zip(symbols_of(holder), view.functions, strict=True)}
+
+
+def after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
+    """The view of ME after a step, and that of a copy that it sends, over the views before the step."""
+    if step == "start":
+        return {symbol: ZERO if symbol.sort == INT else FALSE for symbol in symbols_of(STATE)}
+    if step == "internal":
+        return _becoming(STATE, HERE.after_barrier(barriers.internal).after_event(ME))
+    if step == "receive":
+        sent = COPY.after_send(SENDER).after_barrier(and_(IS_BARRIER, constant(barriers.at_receiver)))
+        return _becoming(STATE, HERE.after_delivery(sent))
+    copy = HERE.after_barrier(barriers.send)
+    state = copy.after_send(ME).after_barrier(and_(barriers.send, constant(barriers.at_sender)))
+    about_send = {CHOSEN.data: DEPENDS_ON, IS_BARRIER.data: barriers.send}
+    return _becoming(STATE, state) | _becoming(CONTROL, copy) | about_send
+
+
+def dependencies(step: str) -> list[Term]:
+    """What the event of this step depends on: event DEPENDS_ON of ME, and for a delivery the send of its copy."""
+    sender = {"send": ME, "receive": SENDER}.get(step)
+    sources = [(ME, DEPENDS_ON), *[(SENDER, CHOSEN)] * (step == "receive")]
+    return _event((ME, shifted(HERE.events(ME), 1)), sources, sender)
+
+
+def _event(event: tuple[Term, Term], sources: list[tuple[Term, Term]], sender: Term | None) -> list[Term]:
+    own = eq(k, sender) if sender else FALSE
+    depends, top, top_to = and_(own, eq(t, NUMBER)), ite(own, NUMBER, ZERO), ZERO
+    if sender:
+        top_to = ite(and_(own, DEST(sender, NUMBER, d)), NUMBER, ZERO)
+    for source in sources:
+        depends = or_(depends, DEPENDS(*source, k, t))
+        top, top_to = larger(top, HIGHEST(*source, k)), larger(top_to, HIGHEST_TO(*source, k, d))
+    return [
+        forall([u, k, t], implies(and_(le(u, event[1]), le(event[1], u)), eq(DEPENDS(event[0], u, k, t), depends))),
+        forall([k], eq(HIGHEST(*event, k), top)),
+        forall([k, d], eq(HIGHEST_TO(*event, k, d), top_to)),
+    ]
+
+
+def _up_to_seen(delivered: Symbol, seen: Function) -> Term:
+    *message, k, t, d = delivered.axes
+    return and_(DEST(k, t, d), le(t, seen(*message, k, d)))
+
+
+IN_ORDER = {
+    DELIVERED_BEFORE: _up_to_seen(DELIVERED_BEFORE, lambda *at: SEEN_BEFORE(*at)),
+    **{symbols_of(h)[-1]: _up_to_seen(symbols_of(h)[-1], view.past.seen) for h, view in VIEWS.items()},
+}
+"""What is delivered, as long as each process has delivered the messages of each sender in their order."""
+IN_TURN = le(LATEST(SENDER, COPY.past.known(SENDER), ME), HERE.past.seen(SENDER, ME))
+"""In such a run: ME has delivered the sender's earlier messages to it."""
+
+
+def has_all(count: Function) -> Term:
+    """In such a run: ME has delivered the messages to it among the first count(k) of each k except the sender."""
+    return forall([k], or_(eq(k, SENDER), le(LATEST(k, count(k), ME), HERE.past.seen(k, ME))))
+
+
+def missing(k: Term, t: Term) -> Term:
+    """k.t goes to ME and is not delivered there."""
+    return and_(DEST(k, t, ME), not_(HERE.delivered(k, t, ME)))
+
+
+def last_missing(k: Term, t: Term) -> Term:
+    """k.t is missing, and outstanding among the awaited messages of the copy.
+
+    If an awaited message is missing, and every copy so far has waited for its awaited messages and its turn, there is
+    such a message: a past is finite, so one of the missing messages is a last one.
+    """
+    return and_(missing(k, t), COPY.awaited.outstanding(k, t, ME), eq(t, LATEST(k, COPY.awaited.known(k), ME)))
+
+
+def axioms(step: str, load: str) -> list[Term]:
+    """What is true at the `start` of ME, at its `send` of message NUMBER, while a copy to it is not yet delivered
+    (`receive`), or at an `internal` event."""
+    top, top_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
+    found = [
+        *clocks.axioms("start", load),
+        forall([q, u, k, t], implies(DEPENDS(q, u, k, t), and_(lt(ZERO, u), lt(ZERO, t)))),
+        forall([q, u, k, t], implies(DEPENDS(q, u, k, t), le(t, top))),
+        forall([q, u, k, t, d], implies(and_(DEPENDS(q, u, k, t), DEST(k, t, d)), le(t, top_to))),
+        forall([q, u, k], or_(eq(top, ZERO), and_(lt(ZERO, u), lt(ZERO, top)))),
+        forall([q, u, k, d], or_(eq(top_to, ZERO), and_(lt(ZERO, u), DEST(k, top_to, d)))),
+        forall([q, u], implies(lt(ZERO, u), eq(CLOCK(q, u, q), shifted(u, -1)))),
+        *(HERE.axioms() if step != "start" else ()),
+    ]
+    if step not in ("send", "receive"):
+        return found
+    sender, before = (ME, HERE) if step == "send" else (SENDER, COPY)
+    earlier = AMOUNT(sender, before.past.known(sender), d)
+    found += [
+        eq(NUMBER, shifted(before.past.known(sender), 1)),
+        forall([d], eq(AMOUNT(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), shifted(earlier, 1), earlier))),
+        forall([k], eq(CLOCK(sender, NUMBER, k), before.past.known(k))),
+        forall([k, d], eq(SEEN_BEFORE(sender, NUMBER, k, d), before.past.seen(k, d))),
+        forall([k, t, d], eq(DELIVERED_BEFORE(sender, NUMBER, k, t, d), before.delivered(k, t, d))),
+    ]
+    if step == "send":
+        return [*found, exists([d], DEST(ME, NUMBER, d))]
+    return [
+        *found,
+        *COPY.axioms(),
+        *_event((SENDER, shifted(COPY.events(SENDER), 1)), [(SENDER, CHOSEN)], SENDER),
+        missing(SENDER, NUMBER),
+        and_(le(ZERO, CHOSEN), le(CHOSEN, COPY.events(SENDER))),
+        le(COPY.past.known(ME), HERE.past.known(ME)),
+        le(COPY.events(ME), HERE.events(ME)),
+        forall([k], le(COPY.past.seen(k, ME), HERE.past.seen(k, ME))),
+        forall([k, t], implies(COPY.delivered(k, t, ME), HERE.delivered(k, t, ME))),
+        implies(IS_BARRIER, forall([k], eq(COPY.awaited.known(k), COPY.past.known(k)))),
+    ]

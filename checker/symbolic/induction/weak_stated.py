@@ -1,0 +1,66 @@
+"""The `past` of a user's property or hint, where the proof does not assume causal order."""
+
+from __future__ import annotations
+
+from precede.models import Model
+
+from ...history import Sent
+from ..lifting import terms as f
+from ..lifting import values as v
+from ..lifting.algorithm import DEST, message
+from ..lifting.scopes import Method
+from ..lifting.terms import INT, PROCESS
+from ..lifting.values import Branch, Many, Outside, Row, Value
+from .clocks import CLOCK, within
+from .stated import WithPasts, facts_where
+from .weak_pasts import DELIVERED_BEFORE, VIEWS, Function
+
+
+class Past:
+    """The kind of a lifted `history.Past`. Its items are its count for each process, its deliveries, and Events."""
+
+
+class Events:
+    """Stands for what is not lifted of a past or of a Sent, so that a comparison of it is refused."""
+
+
+def _past(known: Function, delivered: Function) -> Row:
+    return Row(Past, (v.vector(tuple, known), facts_where(delivered), Events))
+
+
+class WithWeakPasts(WithPasts):
+    """Understands `sent`, `delivered`, `to` and `delivered_at`, also of the past of each message in `sent`."""
+
+    def __init__(self, model: Model) -> None:
+        super().__init__()
+        self._depends_on = Events if model.semantic else None
+
+    def past(self, holder: str) -> Row:
+        """The past of a state, or of a copy."""
+        return _past(VIEWS[holder].past.known, VIEWS[holder].delivered)
+
+    def attribute(self, owner: Value, name: str) -> Value:
+        """owner.name."""
+        if v.is_a(owner, Sent) and name == "depends_on" and self._depends_on:
+            raise Outside("depends_on of a message is read", "judge this property with `precede check`")
+        if not v.is_a(owner, Past):
+            return super().attribute(owner, name)
+        counts, delivered, _ = owner.items
+        if name == "sent":
+            k, t = f.fresh(PROCESS), f.fresh(INT)
+            before = _past(lambda q: CLOCK(k, t, q), lambda *at: DELIVERED_BEFORE(k, t, *at))
+            sent = Row(Sent, (message(k, t), before, self._depends_on, f.ZERO))
+            return Many(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
+        if name in ("delivered", "to", "delivered_at"):
+            return delivered if name == "delivered" else Method(name, owner)
+        raise Outside(f"{name} of a past is read", "without causal order, use sent, delivered, to and delivered_at")
+
+    def method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """value.name(*args, **keywords)."""
+        if not v.is_a(value, Past) or len(args) != 1:
+            return super().method(value, name, args, keywords)
+        counts, pairs, _ = value.items
+        if name == "to":
+            pairs = facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, counts.at(k))))
+        there = v.where(pairs, lambda fact: v.equal(fact.items[1], args[0]))
+        return Many(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))

@@ -1,0 +1,75 @@
+"""The fixed parts of a generated TLA+ module for semantic order: each step is an event that names its dependency."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+VARIABLE = r"VARIABLE events \* events[i]: the events of process i, with their dependencies"
+INIT = "\n    /\\ events = [i \\in Procs |-> <<>>]"
+NUMBERS = r"""(* The numbers that an entry of a set can have: those of messages and of events. *)
+Numbers == (0..MaxSends) \cup UNION {0..(Len(events[i]) + 1) : i \in Procs}"""
+EVENTS = r"""(* The events on which the next event of i may depend; 0 stands for none. *)
+Earlier(i) == 0..Len(events[i])
+
+Happens(i, event_) == events' = [events EXCEPT ![i] = Append(@, event_)]"""
+
+
+class StepText(NamedTuple):
+    """A comment, the name of the guard, the parameters of the step, who takes it, and the first lines of its action."""
+
+    comment: str
+    guard: str
+    parameters: str
+    me: str
+    text: str
+
+
+STEPS = {
+    "send": StepText(
+        "process i sends msg, and the copy to `to' carries Control.", "CanSend", "i, msg, dependsOn", "i",
+        r"""Send(i, Dests) ==
+    LET msg == NextMessage(i, Dests) IN \E dependsOn \in Earlier(i) :
+    /\ MaySend(i) /\ CanSend(i, msg, dependsOn)
+    /\ Transmit(msg, LAMBDA to : Control(i, msg, dependsOn, to))
+    /\ Happens(i, SendEvent(msg, dependsOn))""",
+    ),
+    "receive": StepText(
+        "a packet waits until it is Ready, and is delivered then.", "CanReceive", "packet, dependsOn", "packet.to",
+        r"""Ready(packet) == \E dependsOn \in Earlier(packet.to) : CanReceive(packet, dependsOn)
+
+ReceivePacket(packet) == \E dependsOn \in Earlier(packet.to) :
+    /\ CanReceive(packet, dependsOn) /\ ChannelAllows(packet, Ready)
+    /\ Deliver(packet)
+    /\ Happens(packet.to, DeliveryEvent(packet.msg, dependsOn))""",
+    ),
+    "internal": StepText(
+        "an event of process i that sends and delivers nothing.", "CanHappen", "i, dependsOn", "i",
+        r"""Internal(i) == \E dependsOn \in Earlier(i) :
+    /\ CanHappen(i, dependsOn)
+    /\ Happens(i, InternalEvent(dependsOn))
+    /\ UNCHANGED systemVars""",
+    ),
+}  # fmt: skip
+PROPERTIES = r"""TypeOK == SystemTypeOK /\ AreEvents(events, Procs)
+
+MayBeDelivered(msg, i) == MustPrecede(events, msg, i) \subseteq DeliveredAt(past[i], i)
+
+(* It takes the place of CausalOrder. *)
+SemanticOrder ==
+    \A i \in Procs : \A s_ \in past[i].sent : IsDelivered(s_, i) => MayBeDelivered(s_.msg, i)
+
+Semantic == INSTANCE SemanticMulticast
+ImplementsSemanticMulticast == Semantic!SafeSpec
+
+NoNeedlessDelay == \A packet \in network : MayBeDelivered(packet.msg, packet.to) => Ready(packet)
+NotStuck == NeverStuck(Ready)"""
+
+
+def system(causal: str, has_internal: bool) -> str:
+    """The end of the module, from the end of one for causal order: Next, fairness and the properties."""
+    text = causal.partition("TypeOK ==")[0] + PROPERTIES
+    if not has_internal:
+        return text
+    text = text.replace("\n\nFairness ==", "\n    \\/ \\E i \\in Procs : Internal(i)\n\nFairness ==")
+    text = text.replace("/\\ Fairness", "/\\ Fairness /\\ \\A i \\in Procs : WF_vars(Internal(i))")
+    return text + " \\/ \\E i \\in Procs : ENABLED Internal(i)"

@@ -1,0 +1,157 @@
+"""Every axiom and every step of the theory for weaker orders is true of random runs, whichever events are barriers."""
+
+from itertools import product
+from random import Random
+
+import pytest
+
+from precede.checker.question import ask
+from precede.checker.result import ReceiveEvent, SendEvent
+from precede.checker.run import Run
+from precede.checker.symbolic.induction import clocks
+from precede.checker.symbolic.induction import weak_pasts as w
+from precede.checker.symbolic.induction.weak_conditions import WAITS
+from precede.checker.symbolic.induction.weak_worlds import Points, Worlds
+from precede.checker.symbolic.lifting import terms as f
+from precede.checker.symbolic.lifting.algorithm import DEPENDS_ON, DEST, ME, NUMBER, SENDER, lift
+from precede.checker.symbolic.lifting.evaluation import World
+from precede.models import Model, Packet, Step
+
+k, t = clocks.k, clocks.t
+ODD = f.eq(f.arithmetic("mod", DEPENDS_ON, f.constant(2)), f.ONE)
+TIMELESS = (DEST, clocks.CLOCK, w.DEPENDS, w.HIGHEST, w.HIGHEST_TO, w.SEEN_BEFORE, w.DELIVERED_BEFORE)
+OF_STATE, OF_COPY = w.symbols_of("state"), [*w.symbols_of("control"), w.CHOSEN.data, w.IS_BARRIER.data]
+
+
+class Anything(Model):
+    """Every event may depend on any earlier one, and no copy waits."""
+
+    semantic = True
+
+    def start(self, me, processes):
+        return 0
+
+    def send(self, state, message):
+        packets = tuple(Packet(message.sender, d, message, None) for d in message.dests)
+        return [Step(state + 1, packets, (), p) for p in range(state + 1)]
+
+    def receive(self, state, packet):
+        return [Step(state + 1, (), (packet.message,), p) for p in range(state + 1)]
+
+    def internal(self, state):
+        return [Step(state + 1, (), (), p, f"after {p}") for p in range(state + 1)]
+
+
+def random_run(run, worlds, order, chance):
+    """Each step and each copy in transit as (step, process, the Local before, the Transit, the Local after or None)."""
+
+    def allowed(transit):
+        p, sent = transit.packet.to, transit.sent
+        awaited = worlds.carried(worlds.points.of(sent)).awaited[0]
+        missing = sent.past.to(p) - run.pasts[p].delivered_at(p)
+        return order == "any" or not any(
+            q == sent.id[0] or (order == "awaited" and n <= awaited[q,]) for q, n in missing
+        )
+
+    while sends := run.enabled_sends():
+        transits = {x.copy: x for x in run.in_transit.values()}
+        receives = [e for e in run.enabled_receives() if allowed(transits[e.message, e.process])]
+        event = chance.choice(chance.choices([sends, receives or sends, run.enabled_internals()], [3, 4, 1])[0])
+        p, before = event.process, run.locals[event.process]
+        taken = run.take(event)
+        step = {SendEvent: "send", ReceiveEvent: "receive"}.get(type(event), "internal")
+        yield step, p, before, taken.taken or next(iter(taken.transmitted), None), run.locals[p]
+        for x in run.in_transit.values():
+            if x.packet.to == p or x in taken.transmitted:
+                yield "receive", x.packet.to, run.locals[x.packet.to], x, None
+
+
+def timeless(run, worlds, top):
+    """The functions of messages and events at the end of the run, after which each process goes on sending."""
+    tables = {symbol: {} for symbol in (*TIMELESS, clocks.LATEST, clocks.AMOUNT)}
+    for p, local in run.locals.items():
+        last = worlds.of_state(p, local.state, local.past)
+        for symbol in TIMELESS:
+            tables[symbol] |= last.tables[symbol]
+        for n in range(local.sent + 1, top + 1):
+            tables[DEST] |= {(p, n, d): True for d in run.bounds.destination_sets(p)[0]}
+            tables[clocks.CLOCK][p, n, p] = n - 1
+    for q, n, d in product(run.processes, range(top + 1), run.processes):
+        going = [u for u in range(n + 1) if tables[DEST].get((q, u, d))]
+        tables[clocks.LATEST][q, n, d], tables[clocks.AMOUNT][q, n, d] = max(going, default=0), len(going)
+    return tables
+
+
+def agrees(world, definitions, real):
+    return all(
+        world.value(definitions[symbol], dict(zip(symbol.axes, at, strict=True))) == table.get(at, 0)
+        for symbol, table in real.items()
+        for at in product(*(world.domains[sort] for sort in symbol.takes))
+    )
+
+
+def check_run(seed, order):
+    """Returns for each copy whether an awaited message was missing."""
+    chance, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
+    question = ask(Anything, count, 6 + seed % 7, dests=load)
+    barriers = w.Barriers(chance.choice((ODD, f.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
+    run, worlds = (
+        Run(question.calls, question.bounds),
+        Worlds(Points(question.calls, lift(Anything()), count), barriers),
+    )
+    situations = list(random_run(run, worlds, order, chance))
+    top = max(run.states.values())
+    always, waited, answers = timeless(run, worlds, top), {}, set()
+    axioms = {step: w.axioms(step, load) for step in ("start", "send", "receive", "internal")}
+    world = World(count, range(-1, top + 1), always, {})
+    assert all(map(world.value, axioms["start"]))
+    assert order == "any" or agrees(world, w.IN_ORDER, {w.DELIVERED_BEFORE: always[w.DELIVERED_BEFORE]})
+
+    def view(p, local):
+        tables = worlds.of_state(p, local.state, local.past).tables
+        return {symbol: tables[symbol] for symbol in OF_STATE}
+
+    for step, p, before, transit, after in situations:
+        copy, variables = {}, {ME: p, DEPENDS_ON: after.past.events[-1].depends_on if after else 0}
+        if transit:
+            copy = {
+                s: table for s, table in worlds.of_copy(transit.packet, transit.sent).tables.items() if s in OF_COPY
+            }
+            variables |= zip((SENDER, NUMBER), transit.sent.id, strict=True)
+        world = World(count, range(-1, top + 1), always | view(p, before) | copy, variables)
+        assert [i for i, x in enumerate(axioms[step]) if x not in axioms["start"] and not world.value(x)] == []
+        assert before.state or agrees(world, w.after("start", barriers), view(p, before))
+        if after:
+            assert all(map(world.value, w.dependencies(step)))
+            assert agrees(world, w.after(step, barriers), view(p, after) | (copy if step == "send" else {}))
+        if step == "send":
+            now = [world.value(wait(k), {k: q}) for wait in WAITS.values() for q in run.processes]
+            assert all(a <= b for a, b in zip(waited.get(p, now), now, strict=True))
+            waited[p] = now
+        if step == "receive":
+            answers.add(check_copy(world, transit.sent, transit.sent.past.to(p) - before.past.delivered_at(p), order))
+    return answers
+
+
+def check_copy(world, sent, missing, order):
+    def messages(term):
+        return {
+            (q, n) for q in world.domains[f.PROCESS] for n in world.domains[f.INT] if world.value(term, {k: q, t: n})
+        }
+
+    assert messages(w.DEPENDS(SENDER, w.CHOSEN, k, t)) == sent.must_precede()
+    assert messages(f.and_(w.COPY.past.goes(k, t, ME), w.missing(k, t))) == missing
+    lacking = missing & messages(w.COPY.awaited.goes(k, t, ME))
+    if order != "any":
+        assert agrees(world, w.IN_ORDER, {view.delivered: world.tables[view.delivered] for view in w.VIEWS.values()})
+        assert world.value(w.IN_TURN) == all(q != sent.id[0] for q, _ in missing)
+        assert world.value(w.has_all(w.COPY.awaited.known)) == all(q == sent.id[0] for q, _ in lacking)
+    assert order != "awaited" or bool(lacking) == bool(messages(w.last_missing(k, t)))
+    return bool(lacking)
+
+
+@pytest.mark.parametrize("order", ["any", "in turn", "awaited"])
+@pytest.mark.parametrize("runs", [1, pytest.param(120, marks=pytest.mark.sweep)])
+def test_the_axioms_and_the_steps_are_true_of_random_runs(order, runs):
+    answers = set().union(*(check_run(seed, order) for seed in range(runs)))
+    assert answers == {True, False} or (runs == 1 and answers)
