@@ -27,7 +27,9 @@ ARGUMENTS = Fields(
 
 
 def lifted(tmp_path, body):
-    (tmp_path / "code.py").write_text("def code(n, i, j, V, W, M, D, S):\n" + textwrap.indent(body, " "))
+    (tmp_path / "code.py").write_text(
+        "import operator\ndef code(n, i, j, V, W, M, D, S):\n" + textwrap.indent(body, " ")
+    )
     code, run = runpy.run_path(str(tmp_path / "code.py"))["code"], Interpreter()
     value = run.call(code, list(shapes.generic(ARGUMENTS, "in").items), {})
     shape = shapes.shape_of(value)
@@ -94,6 +96,11 @@ UNDERSTOOD = [
     "x = 'a' if i in D else 'b' if j in D else ''\nreturn x, x == 'b', x in ('a', 'c'), bool(x), {'a': 1}.get(x, 0)",
     "return tuple('a' if x else None if y else 'b' for x, y in zip(V, W))",
     "T = {D: 1}\nT[D | {i}] = 2\nreturn frozenset(T.items()), T.get(D - {j}, 0), frozenset({D, frozenset({i, j})})",
+    "return sum(V[: i - 1] + W[i:]), max(V[1:]), sum(V[:-1]), sum((*V[i - 3 : j], 5)), V.count(1), sum(reversed(V))",
+    "for k in D:\n for x in (0, 1):\n  if x: break\n if V[k - 1]: break\nelse: return 1\nreturn 2",
+    "k, L = 0, list(V)\nwhile k < n:\n L[k] += W[k]\n k += 1\nreturn L",
+    "T = {}\nfor k, t in S: T.setdefault(k, set()).add(t)\nreturn frozenset((k, frozenset(x)) for k, x in T.items())",
+    "return frozenset(map(operator.itemgetter(1, 0), S))",
 ]
 MAY_FAIL = [
     "return V[i]",
@@ -111,6 +118,9 @@ MAY_FAIL = [
     "return frozenset({(i, V), (j, W)})",
 ]
 REFUSED = {
+    "k = 0\nwhile k < n: k += 1\nreturn k": "depends on the order",
+    "k = 0\nwhile k < n:\n n -= 1\n k += 1\nreturn n": "is not understood",
+    "return tuple(reversed(V))": "varying length is stored",
     "return (*V[:-1], 0, *V[0:])": "do not replace exactly one",
     "x = 0\nfor k in D: x += x + k\nreturn x": "depends on the order",
     "match i, j:\n case k, *rest: return k": "`match .* is not understood",

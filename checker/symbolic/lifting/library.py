@@ -39,6 +39,10 @@ CHANGES = (
 )
 """The methods that change a collection in place; they are understood as statements."""
 NOTHING = Row(tuple, ())
+INSTEAD = dict.fromkeys(("Counter", "defaultdict"), "use a dict, and .get(key, default)") | {
+    "deque": "use a list",
+    "deepcopy": "write list(V), or [list(row) for row in M]",
+}
 _CACHED = type(cache(len))
 
 
@@ -57,6 +61,10 @@ class Library(Aggregates):
             return _record(function, tuple(parts))
         if type(function) is MethodDescriptorType and args and v.is_a(args[0], function.__objclass__):
             return self.method(args[0], function.__name__, args[1:], keywords)
+        if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1:
+            get = self.item if isinstance(function, operator.itemgetter) else self._getattr
+            got = [get(args[0], lifted(key)) for key in function.__reduce__()[1]]
+            return got[0] if len(got) == 1 else v.pair(*got)
         if type(function) is _CACHED:
             return self.call(function.__wrapped__, args, keywords)
         known: dict[Any, Callable[..., Value]] = {
@@ -75,13 +83,18 @@ class Library(Aggregates):
             itertools.combinations: self._combinations,
             itertools.product: self._product, print: lambda *args, **keywords: None,
             sum: self._sum, reduce: lambda *args: self.call(_reduced, list(args), {}), getattr: self._getattr,
+            reversed: self._reversed,
+            **{kind: partial(_getter, kind) for kind in (operator.itemgetter, operator.attrgetter)},
             operator.add: partial(self.binary, ast.Add), operator.or_: partial(self.binary, ast.BitOr),
             operator.le: partial(self.compared, ast.LtE), operator.lt: partial(self.compared, ast.Lt),
             operator.ge: partial(self.compared, ast.GtE), operator.gt: partial(self.compared, ast.Gt),
         }  # fmt: skip
         found = next((ours for theirs, ours in known.items() if theirs is function), None)
         if found is None:
-            raise Outside(f"{v.noun(function)} is called", "use comprehensions with max, min, any and all")
+            raise Outside(
+                f"{v.noun(function)} is called",
+                INSTEAD.get(v.noun(function), "use comprehensions with max, min, sum, any and all"),
+            )
         if function is zip and len(args) == 1 and isinstance(args[0], Spread):
             return self._transposed(args[0].items)
         _bound(found, v.noun(function), args, keywords)
@@ -173,6 +186,10 @@ class Library(Aggregates):
         both = (Branch(a.bound + b.bound, t.and_(a.test, b.test), v.pair(a.item, b.item)) for a, b in pairs)
         return self.once(Many(tuple, tuple(both)))
 
+    def _reversed(self, sequence: Value, /) -> Value:
+        items = self.items(sequence)
+        return self.once(v.pair(*items.items[::-1]) if isinstance(items, Row) else Many(tuple, items.branches))
+
     def _combinations(self, iterable: Value, size: Value, /) -> Value:
         items, whole = self.items(iterable), t.fresh(t.GROUP)
         if not v.is_vector(items) or items.branches[0].item is not t.RANK(*items.branches[0].bound):
@@ -211,6 +228,8 @@ class Library(Aggregates):
             return v.Formatted()
         if name == "_replace" and not args:
             return self._replace(value, **keywords)
+        if name == "count" and len(args) == 1:
+            return self._len(Many(tuple, v.where(value, lambda item: v.equal(item, args[0]))))
         if name == "copy" and not args:
             return value
         if value.kind in SETS and not keywords:
@@ -263,6 +282,13 @@ class Library(Aggregates):
                 self.need(v.contains(value, args[0]), "the dict has the key")
             return Many(dict, v.where(value, lambda item: t.not_(v.equal(item.items[0], args[0]))))
         raise Outside(f"the method {name} of {v.noun(value)} is used in this way", "use a comprehension")
+
+
+def _getter(kind: Any, first: Value, /, *more: Value) -> Value:
+    keys = [x.data if isinstance(x, Term) and x.op == "const" else x for x in (first, *more)]
+    if not all(isinstance(key, str if kind is operator.attrgetter else int | str) for key in keys):
+        raise Outside(f"{kind.__name__} gets a computed value", "write a lambda")
+    return kind(*keys)
 
 
 def _reduced(function: Any, items: Any, result: Any) -> Any:

@@ -41,6 +41,16 @@ class Slice(Transient):
     then: tuple[Value, ...] = ()
     noun = "a slice of a tuple over the processes"
 
+    def items(self) -> Many:
+        """The items, without their order."""
+        p = t.fresh(t.PROCESS)
+        start, stop = (
+            t.ite(t.lt(end, t.ZERO), t.arithmetic("+", t.COUNT, end), end)
+            for end in (self.start or t.ZERO, self.stop or t.COUNT)
+        )
+        inside = Branch((p,), t.and_(t.lt(start, t.RANK(p)), t.le(t.RANK(p), stop)), self.vector.at(p))
+        return Many(self.vector.kind, (inside, *v.branches(v.pair(*self.then))))
+
 
 class Operators:
     """The lowest layer of the interpreter. `path` is the condition under which the current code runs."""
@@ -85,6 +95,8 @@ class Operators:
     def members(self, value: Value) -> Value:
         """What iterating gives, as a Row or a Many; an item of a set may be named twice."""
         value = self.present(value)
+        if isinstance(value, Slice):
+            return value.items()
         if isinstance(value, Once):
             if value.spent or value.depth != self.depth:
                 raise Outside("an iterator is used twice, or after a variable changed", "put tuple(...) around it")
@@ -236,6 +248,8 @@ class Operators:
         return replace(result, kind=kind)
 
     def _spliced(self, head: Value, tail: Value) -> Many:
+        if isinstance(head, Slice) and isinstance(tail, Slice) and not head.then:
+            return Many(tuple, head.items().branches + tail.items().branches)
         fits = isinstance(head, Slice) and isinstance(tail, Slice) and len(head.then) == 1 and head.stop is not None
         fits = fits and head.start in (None, t.ZERO) and not (tail.stop or tail.then)
         if not fits or tail.start is not t.shifted(head.stop, 1) or tail.start is t.ZERO:

@@ -1,4 +1,4 @@
-"""`match` statements as `if` statements, which the interpreter reads. One with another kind of pattern stays."""
+"""`match` statements as `if` statements, for patterns of values, names, sequences and records."""
 
 from __future__ import annotations
 
@@ -9,30 +9,24 @@ MOST_GUARDS = 6
 """Each `case ... if` doubles the cases after it."""
 
 
-def without_match(tree: ast.Module) -> ast.AST:
-    """The module, with `if` statements for patterns of values, names, sequences and records."""
-    changed: ast.AST = _Rewriter().visit(tree)
-    return ast.fix_missing_locations(changed)
+def as_ifs(node: ast.Match, name: str) -> list[ast.stmt]:
+    """Statements that keep the subject in the variable `name`; none unless all patterns are understood."""
+    rest: list[ast.stmt] = []
+    if sum(case.guard is not None for case in node.cases) > MOST_GUARDS:
+        return []
+    for case in reversed(node.cases):
+        body: list[ast.stmt] = []
+        try:
+            test = _test(case.pattern, ast.Name(name, ast.Load()), body)
+        except NotImplementedError:
+            return []
+        body += [ast.If(case.guard, case.body, rest)] if case.guard else case.body
+        rest = [ast.copy_location(ast.If(test, body, rest), case.pattern)]
+    return [assignment(name, node.subject), *rest]
 
 
-class _Rewriter(ast.NodeTransformer):
-    def visit_Match(self, node: ast.Match) -> Any:
-        self.generic_visit(node)
-        if sum(isinstance(n, ast.match_case) and n.guard is not None for n in node.cases) > MOST_GUARDS:
-            return node
-        name, rest = f"the subject of line {node.lineno}", list[ast.stmt]()
-        for case in reversed(node.cases):
-            body: list[ast.stmt] = []
-            try:
-                test = _test(case.pattern, ast.Name(name, ast.Load()), body)
-            except NotImplementedError:
-                return node
-            body += [ast.If(case.guard, case.body, rest)] if case.guard else case.body
-            rest = [ast.copy_location(ast.If(test, body, rest), case.pattern)]
-        return [ast.copy_location(_assignment(name, node.subject), node), *rest]
-
-
-def _assignment(name: str, value: ast.expr) -> ast.stmt:
+def assignment(name: str, value: ast.expr) -> ast.stmt:
+    """name = value."""
     return ast.Assign([ast.Name(name, ast.Store())], value)
 
 
@@ -40,7 +34,8 @@ def _constant(value: Any) -> ast.expr:
     return value if isinstance(value, ast.expr) else ast.Constant(value)
 
 
-def _call(function: Any, *args: Any) -> ast.expr:
+def call(function: Any, *args: Any) -> ast.expr:
+    """A call of the function itself, whatever its name means in the model."""
     return ast.Call(_constant(function), list(map(_constant, args)), [])
 
 
@@ -55,18 +50,18 @@ def _test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.stmt]) -> 
             return ast.Compare(subject, [ast.Eq()], [value])
         case ast.MatchSingleton(single):
             same = ast.Compare(subject, [ast.Eq()], [_constant(single)])
-            return ast.BoolOp(ast.And(), [_call(isinstance, subject, type(single)), same])
+            return ast.BoolOp(ast.And(), [call(isinstance, subject, type(single)), same])
         case ast.MatchAs(inner, name):
-            bindings += [_assignment(name, subject)] if name else []
+            bindings += [assignment(name, subject)] if name else []
             return _test(inner, subject, bindings) if inner else _constant(True)
         case ast.MatchOr(options) if not any(getattr(n, "name", None) for n in ast.walk(pattern)):
             return ast.BoolOp(ast.Or(), [_test(one, subject, bindings) for one in options])
         case ast.MatchSequence(parts):
-            length = ast.Compare(_call(len, subject), [ast.Eq()], [_constant(len(parts))])
+            length = ast.Compare(call(len, subject), [ast.Eq()], [_constant(len(parts))])
             items = [_test(part, _item(subject, i), bindings) for i, part in enumerate(parts)]
-            return ast.BoolOp(ast.And(), [_call(isinstance, subject, (tuple, list, range)), length, *items])
+            return ast.BoolOp(ast.And(), [call(isinstance, subject, (tuple, list, range)), length, *items])
         case ast.MatchClass(kind, parts, names, named):
-            fields = [*(_item(_call(getattr, kind, "__match_args__"), i) for i in range(len(parts))), *names]
-            items = [_test(x, _call(getattr, subject, n), bindings) for n, x in zip(fields, parts + named, strict=True)]
-            return ast.BoolOp(ast.And(), [_call(isinstance, subject, kind), *items])
+            fields = [*(_item(call(getattr, kind, "__match_args__"), i) for i in range(len(parts))), *names]
+            items = [_test(x, call(getattr, subject, n), bindings) for n, x in zip(fields, parts + named, strict=True)]
+            return ast.BoolOp(ast.And(), [call(isinstance, subject, kind), *items])
     raise NotImplementedError

@@ -14,7 +14,7 @@ from precede.models import Model
 
 from . import terms as t
 from . import values as v
-from .patterns import without_match
+from .rewriting import simplified
 from .shapes import field_names
 from .terms import Term
 from .values import Many, Outside, Row, Transient, Value
@@ -90,7 +90,7 @@ class Spread(Transient):
 
 @lru_cache(maxsize=64)
 def _definitions(source: str) -> list[Definition]:
-    return [node for node in dict.fromkeys(ast.walk(without_match(ast.parse(source)))) if isinstance(node, Definition)]
+    return [node for node in dict.fromkeys(ast.walk(simplified(ast.parse(source)))) if isinstance(node, Definition)]
 
 
 def definition_of(function: FunctionType) -> Definition:

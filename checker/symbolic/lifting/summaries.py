@@ -1,11 +1,12 @@
 """What a whole loop does to its variables, from what one turn does. Z3 confirms that the order of turns is irrelevant.
 
-Four kinds of loops are understood:
+These kinds of loops are understood:
 
 - Each turn has its own places, as in `V[k] = max(V[k], T[k])`: no other turn reads or writes them.
 - Turns share places, and the turn with the greatest number overrides the others: `top[k] = max(top.get(k, 0), t)`.
 - Turns only switch a truth value in one direction, as in `if late: ready = False`.
 - Turns add to a number, as in `if late: count += 1`.
+- Turns add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
 """
 
 from __future__ import annotations
@@ -36,7 +37,11 @@ class Summary:
         for name, own in last.items():
             moving = [cell for cell in own if cell.symbol in self.moving]
             results = {
-                cell.symbol: self._by_key(cell, moving) or self._switched(cell) or self._added(cell) for cell in moving
+                cell.symbol: self._by_key(cell, moving)
+                or self._switched(cell)
+                or self._added(cell)
+                or self._grouped(cell, own)
+                for cell in moving
             }
             if all(results.values()):
                 self.understood.add(name)
@@ -123,3 +128,14 @@ class Summary:
         if not more.symbols.isdisjoint(self.moving) or not valid(adds):
             return None
         return t.arithmetic("+", old, t.total(bound, t.ite(test, more, t.ZERO)))
+
+    def _grouped(self, cell: Cell, own: list[Cell]) -> Term | None:
+        symbol, (bound, test, *_) = cell.symbol, self.turn
+        if symbol.sort != t.BOOL or self.stops is not t.FALSE:
+            return None
+        levels = [c.symbol for c in own if c is cell or symbol.name.startswith(f"{c.symbol.name}.entry")]
+        old, new = t.and_(*(level(*level.axes) for level in levels)), t.and_(cell.present, cell.value)
+        adds = t.expand(new, dict.fromkeys(levels, t.FALSE))
+        if not adds.symbols.isdisjoint(self.moving) or not valid(t.implies(test, t.eq(new, t.or_(old, adds)))):
+            return None
+        return t.or_(old, t.exists(bound, t.and_(test, adds)))

@@ -1,0 +1,75 @@
+"""Statements that the interpreter does not read, rewritten as statements that it reads and that do the same."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from .patterns import as_ifs, assignment, call
+
+
+def simplified(tree: ast.Module) -> ast.AST:
+    """The module without `match`, `for ... else`, `while` loops that only count, and `setdefault(...).add(...)`."""
+    changed: ast.AST = _Rewriter().visit(tree)
+    return ast.fix_missing_locations(changed)
+
+
+class _Rewriter(ast.NodeTransformer):
+    def visit(self, node: ast.AST) -> Any:
+        found = [ast.copy_location(one, node) for one in _instead_of(self.generic_visit(node))]
+        return found or node
+
+
+def _instead_of(node: ast.AST) -> Iterator[ast.stmt]:
+    name = f"a variable for line {getattr(node, 'lineno', 0)}"
+    match node:
+        case ast.Match():
+            yield from as_ifs(node, name)
+        case ast.For(target, items, body, [_, *_] as otherwise):
+            yield assignment(name, ast.Constant(True))
+            yield ast.For(target, items, _noting_breaks(body, name), [])
+            yield ast.If(ast.Name(name, ast.Load()), otherwise, [])
+        case ast.While(
+            ast.Compare(ast.Name(k) as start, [ast.Lt() | ast.LtE() as op], [stop]),
+            [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(1))], [],
+        ) if k == counted and _only_counts(k, stop, body):  # fmt: skip
+            stop = ast.BinOp(stop, ast.Add(), ast.Constant(int(isinstance(op, ast.LtE))))
+            yield assignment(name, call(range, start, stop))
+            yield ast.For(target, ast.Name(name, ast.Load()), body, [])
+        case ast.Expr(
+            ast.Call(
+                ast.Attribute(ast.Call(ast.Attribute(ast.Name() as whole, "setdefault"), [key, first], []), how),
+                args,
+                [],
+            )
+        ) if ast.unparse(first) in ("set()", "[]", "{}"):
+            made = ast.Assign([ast.Subscript(whole, key, ast.Store())], first)
+            yield ast.If(ast.Compare(key, [ast.NotIn()], [whole]), [made], [])
+            yield ast.Expr(ast.Call(ast.Attribute(ast.Subscript(whole, key, ast.Load()), how, ast.Load()), args, []))
+
+
+def _noting_breaks(body: list[ast.stmt], name: str) -> list[ast.stmt]:
+    """The body of a loop, in which each of its own `break` statements first makes the variable False."""
+    found: list[ast.stmt] = []
+    for node in body:
+        found += [assignment(name, ast.Constant(False))] if isinstance(node, ast.Break) else []
+        if isinstance(node, ast.If):
+            node = ast.copy_location(
+                ast.If(node.test, _noting_breaks(node.body, name), _noting_breaks(node.orelse, name)), node
+            )
+        found.append(node)
+    return found
+
+
+def _only_counts(counter: str, stop: ast.expr, body: list[ast.stmt]) -> bool:
+    """Whether each turn reaches the increment or leaves the loop, and changes neither the counter nor its limit."""
+    inside = [node for statement in body for node in ast.walk(statement)]
+    written = [n for n in inside if isinstance(getattr(n, "ctx", None), ast.Store | ast.Del)]
+    written += [n.func for n in inside if isinstance(n, ast.Call) and isinstance(n.func, ast.Attribute)]
+    changed = {re.split(r"\W", ast.unparse(n))[0] for n in written}
+    limit = {n.id for n in ast.walk(stop) if isinstance(n, ast.Name)}
+    plain = all(ast.unparse(n.func) == "len" for n in ast.walk(stop) if isinstance(n, ast.Call))
+    skips = any(isinstance(n, ast.Continue) for n in inside)
+    return plain and not skips and counter not in limit and changed.isdisjoint({counter, *limit})
