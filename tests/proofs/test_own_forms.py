@@ -4,13 +4,16 @@ import pytest
 
 import provable_counters
 import provable_groups
+import provable_habits
+import provable_logs
 import provable_sets
 from precede import prove
 from precede.models import Model
 
 FORMS = {
     name: form
-    for name, form in (vars(provable_counters) | vars(provable_sets) | vars(provable_groups)).items()
+    for module in (provable_counters, provable_sets, provable_logs, provable_groups, provable_habits)
+    for name, form in vars(module).items()
     if isinstance(form, type) and issubclass(form, Model) and form.start is not Model.start
 }
 

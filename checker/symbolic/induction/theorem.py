@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from copy import copy
 from dataclasses import replace
 from typing import Any
 
@@ -22,10 +23,12 @@ from ...seeking.found import seek
 from ...seeking.shrinking import Shrinking
 from ...seeking.smallest import recorded
 from ..lifting.algorithm import CONTROL, STATE, Algorithm, lift
+from ..lifting.differences import Rebuilding
 from ..lifting.looping import lift_with_loops
 from ..lifting.protocol import Protocol, lift_protocol
+from ..lifting.shape_types import has_groups
 from ..lifting.values import Outside
-from . import stated
+from . import difference_facts, news, stated
 from .buffers import collections, message_axis
 from .conditions import SYSTEM, Conditions
 from .guesses import Fact, Guesses
@@ -133,6 +136,9 @@ class _Attempt:
 
     def _sampled(self, protocol: Protocol) -> tuple[Protocol, Samples]:
         """Where runs show that a loop takes a second turn, the protocol gives way to one whose turns are steps."""
+        if has_groups(protocol.state, protocol.control, *protocol.signals):
+            what = "a set of processes is the key of an entry, and the model is not direct"
+            raise Outside(what, "use a process, or (sender, number), as the key").at(protocol.handlers[1].place)
         try:
             return protocol, sample_protocol(self.loaded, protocol, self.bounds, self._tick, observe=ObservedInTurns)
         except Outside:
@@ -170,11 +176,29 @@ class _Attempt:
                 small = shrinking.shrink(shrinking.start(bounds, schedule))
                 outcome.violated, outcome.trace = [name], recorded(self.loaded, small, name, "precede prove")
                 return
-        proved, facts = self._induction(algorithm, samples)
-        if proved and self._holds_when_explored(algorithm, facts):
-            outcome.proved, outcome.invariant = proved, facts
+        if not self._by_differences(algorithm):
+            self._prove(algorithm, samples)
         if outcome.verdict == "open" and not outcome.stopped:
             self._seek()
+
+    def _prove(self, algorithm: Algorithm | Protocol, samples: Samples) -> None:
+        proved, facts = self._induction(algorithm, samples)
+        if proved and self._holds_when_explored(algorithm, facts):
+            self.outcome.proved, self.outcome.invariant = proved, facts
+
+    def _by_differences(self, algorithm: Algorithm | Protocol) -> bool:
+        """Try the proof for a model that rebuilds values from differences; whether that has settled the outcome."""
+        found = None if self.hints or self.is_weak else difference_facts.extended(self.question, algorithm, self._tick)
+        if found is None:
+            return False
+        other, outcome = copy(self), self.outcome
+        other.question, other.loaded, other.bounds = found[0], found[0].calls.loaded, found[0].bounds
+        other._prove(*found[1:])
+        if self.loaded.model.direct and not outcome.proved:
+            outcome.reasons.clear()
+            return False
+        outcome.notes, outcome.lemmas = {"rebuilt": difference_facts.NOTE}, [difference_facts.LEMMA]
+        return True
 
     def _search(self, algorithm: Algorithm | Protocol, samples: Samples, hints: list[Fact]) -> Search:
         def guesses(skipped: tuple[str, ...] = ()) -> list[Guesses]:
@@ -191,8 +215,13 @@ class _Attempt:
             self.outcome.notes, self.outcome.lemmas = self.weak.notes(), self.weak.lemmas()
             return self.weak
         if isinstance(algorithm, Algorithm):
+            hints += news.facts(algorithm.state, algorithm.control, samples.worlds)
             return Search(Conditions(algorithm, self.bounds), guesses(), *rest)
         buffers = tuple(f"{path}." for path, shape in collections(algorithm.state) if message_axis(shape) is not None)
+        if isinstance(self.loaded.model, Rebuilding):
+            more, fields = difference_facts.facts_and_fields(self.loaded.model, algorithm, samples.worlds[STATE])
+            hints += more
+            buffers += tuple(f"{path}." for path in fields)
         with signals_between_questions():
             conditions = NetworkConditions(algorithm, self.bounds)
         return NetworkSearch(conditions, samples.systems, lambda: guesses(buffers), *rest)

@@ -1,0 +1,98 @@
+"""Templates for a model that transmits differences: how its variables relate to what each receiver has rebuilt."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import permutations, product
+
+from precede.proofs.answering import signals_between_questions
+
+from ...calls import ModelCalls
+from ...question import Question
+from ..lifting import terms as f
+from ..lifting import values as v
+from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, STATE, TO, Algorithm
+from ..lifting.differences import Rebuilding, with_rebuilt_values
+from ..lifting.evaluation import World
+from ..lifting.protocol import Protocol, lift_protocol
+from ..lifting.shape_types import has_groups
+from ..lifting.shapes import generic
+from ..lifting.terms import BOOL, INT, PROCESS, Term
+from ..lifting.values import Outside
+from .clocks import OF_STATE
+from .guesses import Fact
+from .meanings import slots
+from .network_samples import sample_protocol
+from .samples import Samples
+
+OWN, REBUILT, SENT = f"{STATE}.state", f"{STATE}.rebuilt_by", f"{CONTROL}.sent"
+NOTE = "control.rebuilt is what the receiver makes of control.sent; rebuilt_by[d] is that value of the last copy to d"
+LEMMA = "on a FIFO channel, the receiver rebuilds from the copies what the sender would rebuild from them"
+
+
+def extended(
+    question: Question, algorithm: Algorithm | Protocol, tick: Callable[[str], None]
+) -> tuple[Question, Protocol, Samples] | None:
+    """The question about the model whose copies also carry the rebuilt values, with its formulas and its samples.
+
+    None if the model rebuilds nothing, or if a property is about its own states or packets.
+    """
+    loaded, bounds, channel = question.calls.loaded, question.bounds, question.calls.channel_rule
+    if not channel.startswith("fifo") or any(not isinstance(p, str) or p == "Minimality" for p in question.properties):
+        return None
+    with suppress(Outside):
+        with signals_between_questions():
+            plain = algorithm if isinstance(algorithm, Protocol) else lift_protocol(loaded.model, bounds.dests)
+            found = None if plain.loops else with_rebuilt_values(loaded.model, plain, bounds.dests, channel)
+        if found and not has_groups(plain.state, plain.control):
+            loaded = replace(loaded, model=found[0], labels=None, built_in=False)
+            samples = sample_protocol(loaded, found[1], bounds, tick)
+            return replace(question, calls=ModelCalls(loaded, bounds)), found[1], samples
+    return None
+
+
+def facts_and_fields(model: Rebuilding, protocol: Protocol, worlds: Sequence[World]) -> tuple[list[Fact], list[str]]:
+    """The candidates that are true of the sampled states, and the paths of the fields that need no other meaning."""
+    (own, rebuilt), skipped = protocol.state.parts, [REBUILT, protocol.state.parts[0].named(OWN)[model.index][0]]
+
+    def is_true(fact: Fact) -> bool:
+        return all(world.value(fact.formula) for world in worlds)
+
+    for path, shape in own.named(OWN):
+        if shape == rebuilt:
+            name = path.removeprefix(f"{OWN}.")
+            text = f"{f'state[{name}]' if name.isdigit() else name}[d] is rebuilt_by[d]"
+            if is_true(twin := Fact(STATE, v.equal(generic(shape, path), generic(shape, REBUILT)), text)):
+                read = {s.name for one in protocol.handler("receive").obligations for s in one.formula.symbols}
+                return [twin], [*skipped, path, *[SENT] * all(not name.startswith(SENT) for name in read)]
+    return list(filter(is_true, _candidates(protocol))), skipped
+
+
+def _candidates(protocol: Protocol) -> Iterator[Fact]:
+    numbers = [x for x in slots(protocol.state, STATE, STATE) if x.symbol.sort == INT and x.present is f.TRUE]
+    own = [x for x in numbers if x.symbol.name.startswith(OWN)]
+    for slot, copy in product(own, (x for x in numbers if x not in own)):
+        axes = slot.symbol.axes
+        for goes in _carried(protocol, axes) if copy.symbol.takes[1:] == slot.symbol.takes else ():
+            formula = f.forall([TO, *axes], f.or_(f.eq(TO, ME), goes, f.eq(slot.value, copy.symbol(TO, *axes))))
+            text = f"{copy.named(['e', *slot.letters])} is {slot.text}, unless the next copy to e would carry that item"
+            yield Fact(STATE, formula, text)
+    for slot, top in permutations(own, 2):  # the times of the last sends and changes lie in the past
+        if top.symbol.takes in ((), (PROCESS,)):
+            at = [ME] * len(top.symbol.takes)
+            text = f"{slot.text} is at most {top.named(['this process'] * len(at))}"
+            yield Fact(STATE, f.forall(slot.symbol.axes, f.le(slot.value, top.symbol(*at))), text)
+
+
+def _carried(protocol: Protocol, axes: tuple[Term, ...]) -> Iterator[Term]:
+    """Whether a message to TO alone, sent now, would have an entry that begins with these processes."""
+    for one in (x for move in protocol.handler("send").moves for x in move.transmissions):
+        for cell in one.cells:
+            is_sent = cell.symbol.name.startswith(SENT) and cell.symbol.sort == BOOL
+            if is_sent and cell.symbol.axes[: len(axes)] == axes and one.to.op == "var":
+                has = f.exists(cell.symbol.axes[len(axes) :], cell.value)
+                has = f.substitute(has, {one.to: TO, NUMBER: f.shifted(OF_STATE.known(ME), 1)})
+                if has.free.keys() <= {ME, TO, *axes}:
+                    yield f.expand(has, {DEST: f.eq(DEST.axes[2], TO)})

@@ -1,0 +1,249 @@
+"""Models whose copies carry only what has changed since the last copy on their channel.
+
+The receiver keeps a value for each sender, and updates it from each copy. If copies are taken in the order of their
+channel, that value depends only on what the sender has transmitted, so the sender can compute it too. `Rebuilding` is
+the model with that computation added: each copy also carries the whole value, and a proof can speak of single copies.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from precede.models import Message, Model, Packet, Signal, Step, Steps
+
+from . import shapes
+from . import terms as t
+from . import values as v
+from .algorithm import CONTROL, ME, NUMBER, SENDER, STATE, place_of
+from .concrete import Reader, integers_of, tabulate
+from .evaluation import Tables, World
+from .protocol import Handler, MethodRun, Protocol, lift_protocol
+from .shapes import Entries, Fields, Shape, Vector
+from .solver import valid
+from .terms import RANK, Term
+from .values import Outside, Value
+
+
+def _no_conditions(condition: Term, text: str) -> None:
+    """For values that `receive` computes too: its own obligations cover them."""
+
+
+@dataclass(frozen=True, eq=False)
+class Decoder:
+    """Field number `index` of the state has a value for each sender; it has this `path` and `shape`.
+
+    `receive` replaces the sender's value by `value`, which the expression `node` computes from the old one and from
+    the copy's control information alone. No other step changes the field.
+    """
+
+    index: int
+    path: str
+    shape: Vector
+    control: Shape
+    node: ast.expr
+    value: Value
+
+    def lifted(self, before: Value, packet: v.Row) -> Value:
+        """The new value, from a lifted old one and a lifted copy."""
+        sender, to, message, control = packet.items
+        names = {SENDER: t.numbered(sender), ME: t.numbered(to), NUMBER: message.items[1]}
+        given = (self.shape, v.vector(tuple, lambda _: before), self.path), (self.control, control, CONTROL)
+        definitions = {
+            cell.symbol: cell.value for s, x, path in given for cell in shapes.cells(s, x, path, _no_conditions)
+        }
+        return v.mapped(v.substitute(self.value, names), lambda term: t.expand(term, definitions))
+
+
+@lru_cache(maxsize=4)
+def _definitions(decoder: Decoder) -> t.Definitions:
+    return {cell.symbol: cell.value for cell in shapes.cells(decoder.shape.item, decoder.value, "new", _no_conditions)}
+
+
+@lru_cache(maxsize=1 << 14)
+def _decoded(decoder: Decoder, before: Any, packet: Packet, processes: int) -> Any:
+    tables: Tables = {}
+    tabulate(decoder.shape.item, before, decoder.path, tables, ((packet.sender, t.PROCESS),))
+    tabulate(decoder.control, packet.control, CONTROL, tables)
+    names = {SENDER: packet.sender, ME: packet.to, NUMBER: packet.message.number}
+    world = World(processes, sorted(integers_of((0, before, packet))), tables, names)
+    return Reader(_definitions(decoder), world).read(decoder.shape.item, "new")
+
+
+class Extended(NamedTuple):
+    """A state, and for each receiver the value that it will have made of the last copy to it."""
+
+    state: Any
+    rebuilt_by: tuple[Any, ...]
+
+
+class Completed(NamedTuple):
+    """The control information as it is sent, and the value that the receiver makes of it."""
+
+    sent: Any
+    rebuilt: Any
+
+
+def _alternatives(steps: Any) -> Iterator[Step]:
+    if steps is not None:
+        yield from _listed(steps)
+
+
+def _listed(steps: Any) -> Any:
+    return (steps,) if isinstance(steps, Step) else steps
+
+
+@dataclass(frozen=True)
+class Rebuilding(Model):
+    """Takes exactly the steps of `inner`. What it adds to states and copies has no influence on them."""
+
+    direct = False
+
+    inner: Model
+    decoder: Decoder
+    index: int
+
+    def rebuilt(self, before: Any, packet: Packet, processes: int) -> Any:
+        """The value that the receiver makes of a copy."""
+        return _decoded(self.decoder, before, packet, processes)
+
+    def start(self, me: int, processes: int) -> Extended:
+        """Each receiver has its initial value for this process."""
+        states: Any = [self.inner.start(d, processes) for d in range(1, processes + 1)]
+        return Extended(self.inner.start(me, processes), tuple(state[self.index][me - 1] for state in states))
+
+    def send(self, state: Extended, message: Message) -> Steps:
+        """The send, whose copies also carry the rebuilt values."""
+        steps = _alternatives(self.inner.send(state.state, message))
+        return [self._completed(step, state.rebuilt_by) for step in steps]
+
+    def _completed(self, step: Any, old: tuple[Any, ...]) -> Step:
+        new = {p.to: self.rebuilt(old[p.to - 1], p, len(old)) for p in step.packets}
+        packets = tuple(p._replace(control=Completed(p.control, new[p.to])) for p in step.packets)
+        return Step(Extended(step.state, tuple(new.get(d, x) for d, x in enumerate(old, 1))), packets, step.delivered)
+
+    def _kept(self, state: Extended, steps: Steps) -> Steps:
+        return [step._replace(state=state._replace(state=step.state)) for step in _alternatives(steps)]
+
+    def receive(self, state: Extended, packet: Packet) -> Steps:
+        """The receipt of the copy as it was sent."""
+        return self._kept(state, self.inner.receive(state.state, packet._replace(control=packet.control.sent)))
+
+    def signal(self, state: Extended, signal: Signal) -> Steps:
+        """The receipt of a signal."""
+        return self._kept(state, self.inner.signal(state.state, signal))
+
+    def internal(self, state: Extended) -> Steps:
+        """The internal steps."""
+        return self._kept(state, self.inner.internal(state.state))
+
+
+class _Replacing(MethodRun):
+    """Reads the rebuilt value from the copy where `receive` computes it. Python still computes it, so each comparison
+    of the formulas with Python tests that the two are equal."""
+
+    _replaced: tuple[ast.expr, Value, Value] | None = None
+
+    def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        if function is _listed:
+            args = [self.present(args[0])]
+            return v.pair(*args) if v.is_a(args[0], Step) else args[0]
+        if function is Rebuilding.rebuilt:
+            return args[0].decoder.lifted(*args[1:3])
+        if function is Rebuilding.receive:
+            model, state, packet = args
+            *head, control = packet.items
+            before, (sent, rebuilt) = state.items[0].items[model.index].at(SENDER), control.items
+            self._replaced = model.decoder.node, model.decoder.lifted(before, v.pair(*head, sent)), rebuilt
+        return super().call(function, args, keywords)
+
+    def value(self, node: ast.expr) -> Value:
+        found = super().value(node)
+        if self._replaced and node is self._replaced[0] and valid(v.equal(found, self._replaced[1])):
+            return self._replaced[2]
+        return found
+
+
+def with_rebuilt_values(
+    model: Model, protocol: Protocol, load: str, channel: str
+) -> tuple[Rebuilding, Protocol] | None:
+    """The extended model with its formulas; None unless the model rebuilds values from copies that come in order."""
+    in_order = channel == "fifo-delivery" or (channel == "fifo" and valid(protocol.handler("receive").enabled))
+    sends = [(h.name, x) for h in protocol.handlers for move in h.moves for x in move.transmissions]
+    prompt = all(x.number is NUMBER if name == "send" else x.kind is not None for name, x in sends)
+    if not (in_order and prompt and any(_fields(protocol))):
+        return None
+    try:
+        for decoder in _decoders(model, load):
+            found = lift_protocol(extended := Rebuilding(model, decoder, decoder.index), load, _Replacing)
+            for handler in found.handlers:
+                handler.place = place_of(getattr(model, handler.name))
+            return extended, found
+    except Outside:
+        return None
+    return None
+
+
+def _fields(protocol: Protocol) -> Iterator[tuple[int, str, Vector]]:
+    """The fields of the state that have a collection for each process, and that only `receive` changes."""
+    others = [move for h in protocol.handlers if h.name not in ("start", "receive") for move in h.moves]
+    is_tuple = isinstance(protocol.state, Fields) and v.is_sequence(shapes.generic(protocol.state, STATE))
+    for index, (path, shape) in enumerate(protocol.state.named(STATE) if is_tuple else ()):
+        if isinstance(shape, Vector) and isinstance(shape.item, Vector | Entries):
+            cells = [c for move in others for c in move.cells if _belongs(c.symbol, path)]
+            if all(valid(t.implies(c.present, t.eq(c.value, c.symbol(*c.symbol.axes)))) for c in cells):
+                yield index, path, shape
+
+
+def _belongs(symbol: t.Symbol, path: str) -> bool:
+    return f"{symbol.name}.".startswith(f"{path}.")
+
+
+def _decoders(model: Model, load: str) -> Iterator[Decoder]:
+    computed: dict[ast.expr, v.Many] = {}
+
+    class Recording(MethodRun):
+        def value(self, node: ast.expr) -> Value:
+            found = super().value(node)
+            if isinstance(found, v.Many) and found.kind in (tuple, frozenset) and not isinstance(node, ast.Name):
+                seen.setdefault(node, found)
+            return found
+
+        def split(self, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
+            computed.update(seen if handler.name == "receive" else {})
+            seen.clear()
+            return super().split(handler, found)
+
+    seen: dict[ast.expr, v.Many] = {}
+    protocol = lift_protocol(model, load, Recording)
+    for index, path, shape in _fields(protocol):
+        old, p = shapes.generic(shape, path), t.fresh(t.PROCESS)
+        for node, value in computed.items():
+            if _is_decoded(value, path, shape):
+                new = v.merge(t.eq(p, SENDER), value, old.at(p))
+                if all(
+                    valid(t.implies(move.guard, t.or_(t.eq(SENDER, ME), v.equal(move.state.items[index].at(p), new))))
+                    for move in protocol.handler("receive").moves
+                ):
+                    yield Decoder(index, path, shape, protocol.control, node, value)
+
+
+def _is_decoded(value: Value, path: str, shape: Vector) -> bool:
+    """Whether the value fits the field, and depends on nothing but the sender's old value and the copy."""
+    try:
+        if shapes.shape_of(value) != shape.item:
+            return False
+        cells = list(shapes.cells(shape.item, value, "new", _no_conditions))
+    except Outside:
+        return False
+    symbols = frozenset().union(*(term.symbols for term in v.terms_of(value)))
+    own, carried = ({s for s in symbols if _belongs(s, holder)} for holder in (path, CONTROL))
+    return (
+        bool(own and carried)
+        and symbols <= own | carried | {RANK, t.NUMBERED, t.COUNT.data, t.FIRST.data}
+        and all(cell.value.free.keys() <= {ME, SENDER, NUMBER, *cell.symbol.axes} for cell in cells)
+        and all(read.args[0] is SENDER for cell in cells for read in t.applications(cell.value, own))
+    )
