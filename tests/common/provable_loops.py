@@ -1,9 +1,9 @@
-"""Causal delivery from a buffer by a loop, written in several ways; and variants that are wrong only in large runs."""
+"""Causal delivery from a buffer by a loop, written in several ways; and loops over a queue at the sender."""
 
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from precede.models import Model, Packet, Step
+from precede.models import Model, Packet, Signal, Step
 
 
 def replaced(items, place, item):
@@ -164,3 +164,94 @@ class Matrix(Model):
                     sent[k][d] = max(sent[k][d], stamp[k][d])
             out.append(message)
         return Step(Site(site.me, tuple(map(tuple, sent)), tuple(sorted(waiting))), delivered=tuple(out))
+
+
+class Letter(NamedTuple):
+    message: tuple
+    to: int
+    posted: bool = False
+
+
+class Outbox(NamedTuple):
+    letters: tuple = ()
+
+
+class Window(Model):
+    """A sender has messages under way to one process at a time. A letter stays in its outbox until it is confirmed."""
+
+    direct = False
+    load = "unicast"
+    channel = "fifo"
+
+    def start(self, me, processes):
+        return Outbox()
+
+    def send(self, state, message):
+        (to,) = message.dests
+        return self.post((*state.letters, Letter(message, to)))
+
+    def post(self, letters):
+        kept, packets, waits = [], [], False
+        for letter in letters:
+            if any(x.to != letter.to and x.message.number < letter.message.number for x in letters):
+                waits = True
+            if not waits and not letter.posted:
+                packets.append(Packet(letter.message.sender, letter.to, letter.message, None))
+            kept.append(letter if waits else letter._replace(posted=True))
+        return Step(Outbox(tuple(kept)), tuple(packets))
+
+    def receive(self, state, packet):
+        return Step(state, (Signal(packet.to, packet.sender, packet.message.number),), (packet.message,))
+
+    def signal(self, state, signal):
+        return self.post(tuple(x for x in state.letters if x.message.number != signal.control))
+
+
+class Link(NamedTuple):
+    message: tuple
+    to: int
+    previous: int
+
+
+class Chains(NamedTuple):
+    last_to: tuple
+    last_from: tuple
+    queue: tuple = ()
+    unconfirmed: tuple = ()
+    early: frozenset = frozenset()
+
+
+class Chained(Model):
+    """The same rule for unordered channels: each packet names the one before it, and the receiver sorts them."""
+
+    direct = False
+    load = "unicast"
+
+    def start(self, me, processes):
+        return Chains((0,) * processes, (0,) * processes)
+
+    def send(self, state, message):
+        (to,) = message.dests
+        queue = (*state.queue, Link(message, to, state.last_to[to - 1]))
+        return self.pump(state._replace(queue=queue, last_to=replaced(state.last_to, to, message.number)))
+
+    def pump(self, state):
+        queue, unconfirmed, packets = list(state.queue), list(state.unconfirmed), []
+        while queue and all(to == queue[0].to for _, to in unconfirmed):
+            link = queue.pop(0)
+            unconfirmed.append((link.message, link.to))
+            packets.append(Packet(link.message.sender, link.to, link.message, link.previous))
+        return Step(state._replace(queue=tuple(queue), unconfirmed=tuple(unconfirmed)), tuple(packets))
+
+    def receive(self, state, packet):
+        early, last, done = state.early | {packet}, list(state.last_from), []
+        while due := [p for p in early if p.sender == packet.sender and p.control == last[p.sender - 1]]:
+            early -= {due[0]}
+            last[packet.sender - 1] = due[0].message.number
+            done.append(due[0].message)
+        confirmations = tuple(Signal(packet.to, m.sender, m.number) for m in done)
+        return Step(state._replace(early=early, last_from=tuple(last)), confirmations, tuple(done))
+
+    def signal(self, state, signal):
+        unconfirmed = tuple((m, to) for m, to in state.unconfirmed if m.number != signal.control)
+        return self.pump(state._replace(unconfirmed=unconfirmed))

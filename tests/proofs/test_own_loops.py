@@ -8,10 +8,11 @@ import provable_loops as loops
 import provable_protocols
 from precede import prove
 from precede.checker.question import ask
-from precede.checker.symbolic.induction import theorem
+from precede.checker.symbolic.induction import formula_steps, theorem
 from precede.checker.symbolic.induction.loop_conditions import ENDS, NONE_DUE
 from precede.checker.symbolic.induction.loop_samples import ObservedInTurns
 from precede.checker.symbolic.induction.network_samples import sample_protocol
+from precede.checker.symbolic.lifting import terms
 from precede.checker.symbolic.lifting.looping import lift_with_loops
 from precede.checker.symbolic.lifting.values import Outside
 from precede.models import Step
@@ -40,12 +41,19 @@ def changed(folder, name, old, new):
 def compared(model, spoil=lambda protocol: None):
     question = ask(model)
     spoil(protocol := lift_with_loops(question.calls.model, question.bounds.dests))
-    return sample_protocol(question.calls.loaded, protocol, question.bounds, print, [(3, 6)] * 2, ObservedInTurns)
+    return sample_protocol(question.calls.loaded, protocol, question.bounds, print, [(3, 6), (3, 9)], ObservedInTurns)
 
 
 @pytest.mark.parametrize("model", FORMS)
 def test_each_step_of_python_is_a_move_followed_by_turns(model):
     assert compared(model).calls > 30
+
+
+def test_a_wrong_order_of_the_copies_of_one_step_differs_from_python(monkeypatch):
+    assert compared(loops.Window).calls > 30
+    monkeypatch.setattr(formula_steps, "in_order", lambda move: terms.TRUE)
+    with pytest.raises(Outside, match="signal differ from Python"):
+        compared(loops.Window)
 
 
 def test_formulas_that_stop_after_one_turn_differ_from_python():
@@ -58,7 +66,7 @@ def test_formulas_that_stop_after_one_turn_differ_from_python():
 
 
 @sweep
-@pytest.mark.parametrize("model", [*FORMS, Draining])
+@pytest.mark.parametrize("model", [*FORMS, Draining, loops.Window, "isolated-buffers"])
 def test_every_form_is_proved(model):
     found = prove(model, sends=2)
     assert found.proved and "Delivery" in found.properties, found

@@ -30,7 +30,7 @@ class Atom(NamedTuple):
 
     def about(self, names: dict[Term, Term]) -> Atom:
         """The same statement about other variables."""
-        letters = {x.data: _name(names.get(x, x)) for x in (k, t, d, q, u, e)}
+        letters = {x.data: name_of(names.get(x, x)) for x in (k, t, d, q, u, e)}
         return Atom(f.substitute(self.term, names), self.text.format_map(letters), self.cost)
 
 
@@ -57,7 +57,7 @@ class Relation(NamedTuple):
 
     def at(self, args: Sequence[Term], hidden: Sequence[Term] = ()) -> Atom:
         """That it has this key, for some values of the `hidden` variables."""
-        text = self.words(["_" if x in hidden else _name(x) for x in args])
+        text = self.words(["_" if x in hidden else name_of(x) for x in args])
         return Atom(exists(hidden, self.symbol(*args)), text, 1 + 0.2 * bool(hidden))
 
     def instances(self) -> Iterator[tuple[list[Term], list[Term]]]:
@@ -73,11 +73,13 @@ class Relation(NamedTuple):
         return ((key, [x for x in key if x in others]) for key in keys)
 
 
-def _name(term: Term) -> str:
+def name_of(term: Term) -> str:
+    """A variable or a constant in the text of an atom."""
     return "process 1" if term is f.FIRST else f"{{{term.data}}}" if term.op == "var" else str(term.data)
 
 
-def _relations(protocol: Protocol, skipped: Container[Symbol]) -> Iterator[Relation]:
+def relations(protocol: Protocol, skipped: Container[Symbol]) -> Iterator[Relation]:
+    """The flags, sets and queues of the state, and the kinds of signals."""
     outermost = dict(collections(protocol.state))
     for slot in slots(protocol.state, STATE, STATE):
         if slot.symbol.sort == BOOL and slot.present is f.TRUE and slot.symbol not in skipped:
@@ -113,9 +115,9 @@ def _numbers(protocol: Protocol, skipped: Container[Symbol]) -> Iterator[Atom]:
     for slot in (slot for slot in slots(protocol.state, STATE, STATE) if slot.symbol not in skipped):
         for p, other in ((k, d), (d, k)) if slot.symbol.takes in ((), (PROCESS,)) and slot.present is f.TRUE else ():
             at = [other] * len(slot.symbol.takes)
-            x, text = of_all(slot.symbol)(p, *at), f"{slot.named(list(map(_name, at)))} of {_name(p)} is"
+            x, text = of_all(slot.symbol)(p, *at), f"{slot.named(list(map(name_of, at)))} of {name_of(p)} is"
             if x.sort == PROCESS:
-                yield Atom(eq(x, other), f"{text} {_name(other)}")
+                yield Atom(eq(x, other), f"{text} {name_of(other)}")
             if x.sort == INT:
                 yield from (Atom(le(f.constant(n), x), f"{text} at least {n}", 1.3 + (n != 1)) for n in range(3))
             if x.sort == INT and (at or p is k):
@@ -129,7 +131,7 @@ def _numbers(protocol: Protocol, skipped: Container[Symbol]) -> Iterator[Atom]:
     for slot in (slot for slot in slots(protocol.control, CONTROL, CONTROL) if not slot.symbol.takes):
         x, text = of_all(slot.symbol)(k, t, d), "{k}.{t} has left for {d} with " + slot.text
         for value in (f.TRUE, f.FALSE) if x.sort == BOOL else ():
-            yield Atom(and_(LEFT(k, t, d), eq(x, value)), f"{text} = {_name(value)}")
+            yield Atom(and_(LEFT(k, t, d), eq(x, value)), f"{text} = {name_of(value)}")
 
 
 DELIVERED = Atom(delivered(k, t, d), "{k}.{t} is delivered at {d}", 0.8)
@@ -145,17 +147,17 @@ def families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> I
     yield Family((k, t, d), SENT._replace(cost=0), [DELIVERED, HAS_ARRIVED, HAS_LEFT], 2)
     own += [x for x, like in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)) if occurs(not_(eq(x.term, like.term)))]
     if protocol.relays:
-        hub = [_same(k, f.FIRST), _same(d, f.FIRST), *(x.about({d: f.FIRST}) for x in (HAS_LEFT, HAS_ARRIVED))]
-        by = [Atom(eq(BY(k, t, d), p), f"{_name(p)} has transmitted it") for p in (k, f.FIRST)]
-        yield Family((k, t, d), HAS_LEFT._replace(cost=0), [SENT, _same(k, d), *hub, *by])
+        hub = [same(k, f.FIRST), same(d, f.FIRST), *(x.about({d: f.FIRST}) for x in (HAS_LEFT, HAS_ARRIVED))]
+        by = [Atom(eq(BY(k, t, d), p), f"{name_of(p)} has transmitted it") for p in (k, f.FIRST)]
+        yield Family((k, t, d), HAS_LEFT._replace(cost=0), [SENT, same(k, d), *hub, *by])
         own += hub
     elif HAS_LEFT in own or HAS_ARRIVED in own:
         n, p = f.fresh(INT), f.fresh(PROCESS)
         for to, words in ((d, " to {d}"), (p, "")):
             travels = exists([n, p], and_(LEFT(k, n, to), not_(ARRIVED(k, n, to))))
             own.append(Atom(travels, "a copy is in transit from {k}" + words, 1.6))
-    for relation in _relations(protocol, skipped):
-        yield _keys(protocol, relation)
+    for relation in relations(protocol, skipped):
+        yield equal_keys(protocol, relation)
         for key, hidden in relation.instances():
             atom = relation.at(key, hidden)
             if atom not in own and occurs(and_(apart, atom.term)):
@@ -183,7 +185,7 @@ def _pairs(
         and_(SENT.term, not_(eq(q, k)), le(t, KNOWN(q, k))), SENT.text + " and another process {q} knows of it"
     )
     direct = Atom(DEST(k, KNOWN(q, k), q), "the latest message of {k} that {q} knows went to {q}")
-    yield Family((k, t, d, q), knows, _distinct(*own, direct, _same(q, d), *(a.about({d: q}) for a in timeless)))
+    yield Family((k, t, d, q), knows, _distinct(*own, direct, same(q, d), *(a.about({d: q}) for a in timeless)))
     for names, term, text in (
         ({t: u, d: e}, lt(t, u), "before {k}.{u} to {e}"),
         ({d: e}, not_(eq(d, e)), "and to another process {e}"),
@@ -194,16 +196,16 @@ def _pairs(
         ),
     ):
         context = Atom(and_(SENT.term, SENT.about(names).term, term), f"{SENT.text} {text}", 0.9 + len(names) / 10)
-        between = [_same(d, e), *(_ahead(*order, names) for order in orders)]
+        between = [same(d, e), *(_ahead(*order, names) for order in orders)]
         for to in (d, f.FIRST)[: 1 + protocol.relays] if conditions.keeps_order and not conditions.prompt else ():
             later = names.get(k, k), names.get(t, t)
             between.append(
                 Atom(
                     OLDER(k, t, *later, to),
-                    f"{{k}}.{{t}} left for {_name(to)} before {'.'.join(map(_name, later))} did",
+                    f"{{k}}.{{t}} left for {name_of(to)} before {'.'.join(map(name_of, later))} did",
                 )
             )
-        between += [_same(k, e), _same(q, d)] * (k in names)
+        between += [same(k, e), same(q, d)] * (k in names)
         yield Family((k, t, d, *names.values()), context, _distinct(*own, *(a.about(names) for a in own), *between))
     elsewhere = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)  # as for a token
     stages = [atom for atom in own if atom in (DELIVERED, HAS_ARRIVED, HAS_LEFT)]
@@ -217,27 +219,28 @@ def _pairs(
     yield Family((k, d, e), three, _distinct(*timeless, *(atom.about({d: e}) for atom in timeless)))
     both = Atom(and_(apart, not_(eq(q, e))), "{k} is not {d}, {q} is not {e}", 1.5)
     others = (atom.about({k: q, d: e}) for atom in timeless)
-    yield Family((k, d, q, e), both, _distinct(*timeless, *others, _same(k, q), _same(d, e)))
+    yield Family((k, d, q, e), both, _distinct(*timeless, *others, same(k, q), same(d, e)))
 
 
-def _same(a: Term, b: Term) -> Atom:
-    return Atom(eq(a, b), f"{_name(a)} is {_name(b)}", 0.7)
+def same(a: Term, b: Term) -> Atom:
+    """That two variables are equal."""
+    return Atom(eq(a, b), f"{name_of(a)} is {name_of(b)}", 0.7)
 
 
 def _distinct(*atoms: Atom) -> list[Atom]:
     return list({atom.term: atom for atom in atoms}.values())
 
 
-def _keys(protocol: Protocol, relation: Relation) -> Family:
+def equal_keys(protocol: Protocol, relation: Relation) -> Family:
     """Which numbers of a key are equal to each other, or to those on the copy of its message."""
     takes = relation.symbol.takes
     key = [f.variable(name, sort) for name, sort in zip(letters(takes), takes, strict=True)]
-    atoms = [_same(a, b) for a, b in combinations(key, 2) if a.sort == b.sort]
+    atoms = [same(a, b) for a, b in combinations(key, 2) if a.sort == b.sort]
     if relation.message is not None:
         copy = *key[relation.message : relation.message + 2], key[0]
         for slot, x in product(slots(protocol.control, CONTROL, CONTROL), key):
             if not slot.symbol.takes and slot.symbol.sort == x.sort:
-                atoms.append(Atom(eq(of_all(slot.symbol)(*copy), x), f"{_name(x)} is {slot.text} of that copy"))
+                atoms.append(Atom(eq(of_all(slot.symbol)(*copy), x), f"{name_of(x)} is {slot.text} of that copy"))
     return Family(key, relation.at(key)._replace(cost=0), atoms, 1)
 
 

@@ -62,6 +62,7 @@ def _options(protocol: Protocol) -> Iterator[tuple[Symbol, list[Term]]]:
                 message, rest = symbol.axes[axis : axis + 2], symbol.axes[len(shape.keys()) :]
                 form = tuple(x.sort for x in rest), symbol.sort
                 found = [one(*message, ME, *rest) for one in sources if (one.takes[3:], one.sort) == form]
+                found += [f.ZERO] * (form == ((), INT))
                 yield symbol, [DEST(*message, *rest), *found] if form == ((PROCESS,), BOOL) else found
 
 

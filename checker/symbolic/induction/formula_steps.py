@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from itertools import combinations
 from typing import Any
 
 from precede.models import Message, Packet, Signal
@@ -16,6 +17,7 @@ from ..lifting.protocol import SIGNAL, Handler, Protocol
 from ..lifting.shapes import Cell
 from ..lifting.terms import PROCESS, Term
 from ..lifting.witnesses import witnesses
+from .network import OLDER, in_order
 from .samples import Samples
 
 Result = tuple[Any, frozenset[tuple[Packet | Signal, int]], tuple[Message, ...]]
@@ -36,6 +38,20 @@ def choose_heads(handler: Handler, world: World) -> None:
         world.variables |= dict.fromkeys(choice.names, 1)
         is_there = f.substitute(choice.branch.test, dict(zip(choice.branch.bound, choice.names, strict=True)))
         next(bindings(world, choice.names, f.and_(is_there, choice.formula)), None)
+
+
+def may_transmit(handler: Handler, world_of_call: Callable[[], World], packets: Sequence[Packet | Signal]) -> bool:
+    """Whether some possible move agrees with the order of these copies on each channel."""
+    copies = (one for one in packets if isinstance(one, Packet))
+    wrong = [(*b.message[:2], *a.message[:2], a.to) for a, b in combinations(copies, 2) if a.to == b.to]
+    if not wrong:
+        return True
+    choose_heads(handler, world := world_of_call())
+    return any(
+        not any(world.value(in_order(move), dict(zip(OLDER.axes, at, strict=True))) for at in wrong)
+        for move in handler.moves
+        for _ in bindings(world, move.bound, move.guard)
+    )
 
 
 def steps_of(protocol: Protocol, handler: Handler, world: World, samples: Samples) -> set[Result]:

@@ -25,7 +25,7 @@ LEFT, ARRIVED = Symbol("transmitted", COPY, BOOL), Symbol("arrived", COPY, BOOL)
 BY = Symbol("transmitter", COPY, PROCESS)
 """The process that transmits a copy, where messages are relayed."""
 OLDER = Symbol("older", (PROCESS, INT, *COPY), BOOL)
-"""older(k, t, q, u, d): both messages have left for d, and k.t did so in an earlier step than q.u."""
+"""older(k, t, q, u, d): both messages have left for d, and k.t did so before q.u."""
 THIS = (SENDER, NUMBER, ME)
 """The copy that ME receives, or whose message it delivers."""
 MORE = f.variable("more", BOOL)
@@ -135,7 +135,7 @@ class Transition:
         if name == "receive":
             found[ARRIVED] = or_(ARRIVED(*copy), f.same(copy, THIS))
         both = OLDER.axes
-        found[OLDER] = or_(OLDER(*both), and_(LEFT(*both[:2], both[4]), self._transmits(both[2:])))
+        found[OLDER] = or_(OLDER(*both), and_(LEFT(*both[:2], both[4]), self._transmits(both[2:])), in_order(self.move))
         return found | {LEFT: or_(LEFT(*copy), self._transmits(copy))}
 
     def _transmits(self, copy: tuple[Term, ...]) -> Term:
@@ -168,8 +168,22 @@ def transmitted(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[v.B
     found = []
     for one in (one for one in move.transmissions if one.kind == kind):
         own = (one.number, one.to) if kind is None else (one.to, *(c.value for c in one.cells if not c.symbol.takes))
-        found.append(v.Branch(one.branch.bound, and_(one.branch.test, f.same((one.origin, *own), key)), None).opened())
+        found.append(
+            one.branch._replace(test=and_(one.branch.test, f.same((one.origin, *own), key)), item=None).opened()
+        )
     return found
+
+
+def in_order(move: Move) -> Term:
+    """That the move transmits both copies of the axes of OLDER, and is known to transmit the first one first."""
+    *first, q, u, d = OLDER.axes
+    firsts, seconds = transmitted(move, None, (*first, d)), transmitted(move, None, (q, u, d))
+    return or_(*(
+        exists(a.bound + b.bound, and_(a.test, b.test, order))
+        for i, a in enumerate(firsts if v.is_ordered(move.packets) else ())
+        for j, b in enumerate(seconds[i:])
+        for order in [f.TRUE if j else a.ahead(*a.bound, *b.bound) if a.ahead else f.FALSE]
+    ))  # fmt: skip
 
 
 def delivers_this(move: Move) -> Term:

@@ -31,7 +31,7 @@ from ..lifting.terms import INT, PROCESS
 from ..lifting.values import Outside
 from . import network
 from .clocks import AMOUNT, CLOCK
-from .formula_steps import Result, choose_heads, steps_of
+from .formula_steps import Result, choose_heads, may_transmit, steps_of
 from .network_conditions import HAS_ARRIVED, OF_PACKET, ONCE
 from .samples import Samples, counts, differing, numbers_in, world_of
 
@@ -100,7 +100,8 @@ class Observed:
             _require(at not in old.get(network.LEFT, ()) and at not in new[network.LEFT], ONCE, handler.place)
             new[network.LEFT][at], new[network.BY][at] = True, p
             if self.run.bounds.channel.startswith("fifo"):
-                new[network.OLDER] |= {(k, t, *at): True for k, t, d in old.get(network.LEFT, ()) if d == packet.to}
+                earlier = [*old.get(network.LEFT, {}), *new[network.LEFT]][:-1]
+                new[network.OLDER] |= {(k, t, *at): True for k, t, d in earlier if d == packet.to}
             tabulate(
                 self.protocol.control, packet.control, f"all {CONTROL}", new, tuple(zip(at, network.COPY, strict=True))
             )
@@ -298,9 +299,10 @@ def disagreement(observed: Observed, handler: Handler, p: int, about: Any, wante
 
 
 def compare(observed: Observed, handler: Handler, p: int, about: Any, steps: Sequence[Step], samples: Samples) -> None:
-    """Hold the steps that Python gave against those of the formulas, but for the order of their packets."""
+    """Hold the steps that Python gave against those of the formulas, but for the order of their signals."""
     wanted = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
-    if not observed.agrees(handler, p, about, wanted, samples):
+    in_order = all(may_transmit(handler, lambda: observed.world(p, about, tuple(wanted)), x.packets) for x in steps)
+    if not in_order or not observed.agrees(handler, p, about, wanted, samples):
         raise disagreement(observed, handler, p, about, wanted)
     samples.calls += 1
     samples.values += 1

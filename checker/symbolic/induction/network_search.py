@@ -15,7 +15,7 @@ from ..lifting import terms as f
 from ..lifting.algorithm import ME, SENDER
 from ..lifting.arrays import Situations
 from ..lifting.small_scope import SmallScope
-from .atoms import families
+from . import atoms, entry_atoms
 from .clauses import Clauses
 from .clocks import d, k, t
 from .conditions import SYSTEM, Condition
@@ -45,6 +45,7 @@ class NetworkSearch(Search):
             return any(len(one.where((k, d, t), formula).situation) for one in samples)
 
         self.clauses: list[Clauses] = []
+        families = entry_atoms.families if entry_atoms.has_own_fields(conditions) else atoms.families
         for family in families(conditions, occurs):
             tick("guessing facts about the whole system")
             self.clauses.append(Clauses(family, samples, conditions.under_load))

@@ -100,7 +100,7 @@ class Reader:
         if shape == Scalar(GROUP):
             return members(next(key))
         if isinstance(shape, Scalar):
-            return (next(key) if key else self._cell(path, at)) + shape.offset
+            return (next(key) if key and shape.is_key else self._cell(path, at)) + shape.offset
         if isinstance(shape, Fields) and shape.kind is Maybe:
             return self.read(shape.parts[1], f"{path}.value", at) if self._cell(f"{path}.test", at) else None
         if isinstance(shape, Fields):

@@ -7,16 +7,17 @@ from precede.models import Model
 from . import terms as t
 from .algorithm import ME
 from .protocol import Handler, Protocol, lift_protocol
-from .stepwise import Stepwise
+from .stepwise import OUTER, Stepwise
 
 
-def lift_with_loops(model: Model, load: str) -> Protocol:
+def lift_with_loops(model: Model, load: str, interpreter: type[Stepwise] = Stepwise) -> Protocol:
     """As `lift_protocol`, but each turn of a loop over a buffer is a step. Raises Outside."""
-    protocol, distinct = lift_protocol(model, load, Stepwise), dict[object, Handler]()
+    protocol, distinct = lift_protocol(model, load, interpreter), dict[object, Handler]()
     same = {loop: distinct.setdefault(_content(loop), loop) for loop in protocol.loops}
     protocol.handlers = [one for one in protocol.handlers if same.get(one, one) is one]
     for move in (move for handler in protocol.handlers for move in handler.moves):
         move.then = move.then and same[move.then]
+    protocol.is_stepwise = True
     return protocol
 
 
@@ -31,6 +32,6 @@ def _content(loop: Handler) -> object:
             found += [x.kind, *x.branch.bound, x.branch.test, x.to, x.number, x.origin, *(c.value for c in x.cells)]
         for one in move.deliveries:
             found += ["delivery", *one.bound, one.test, *one.item.items]
-    free = dict.fromkeys(x for term in found if isinstance(term, t.Term) for x in term.free)
+    free = dict.fromkeys(x for term in found if isinstance(term, t.Term) for x in term.free if x not in OUTER.values())
     names = {x: t.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
     return tuple(t.substitute(x, names) if isinstance(x, t.Term) else x for x in found)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
 from . import terms as t
-from .protocol import MethodRun
+from .passes import Passes
 from .solver import valid
 from .statements import Flow
 from .terms import Term
@@ -16,7 +16,7 @@ from .values import Outside
 MOST_PATHS = 40
 
 
-class Path(MethodRun):
+class Path(Passes):
     """`decisions` says which way each fork goes, and `guard` when the code takes this path."""
 
     def __init__(self, load: str, place: tuple[str, int], decisions: Sequence[bool]) -> None:

@@ -108,6 +108,8 @@ class Protocol:
     handlers: list[Handler] = field(default_factory=list)
     relays: bool = False
     """Whether `receive` passes messages on. A copy may then go to a process that is no destination."""
+    is_stepwise: bool = False
+    """Whether it comes from `looping.lift_with_loops`."""
 
     def handler(self, name: str, kind: int | None = None) -> Handler:
         """The handler of a method."""
@@ -277,13 +279,15 @@ def _with_true_messages(value: Value) -> Value:
 def _transmission(run: Interpreter, found: Protocol, branch: Branch) -> Transmission:
     with run.assuming(branch.test):
         sender, to, *copy = map(run.present, branch.item.items[:-1])
-        control, to = branch.item.items[-1], t.FIRST if to is t.ONE else _process(to, "the receiver of a packet")
+        control, to = branch.item.items[-1], run.process(v.number(to), "the receiver of a packet is a process")
         run.need(v.equal(sender, RANK(ME)), "a packet has this process as its sender")
         if copy:
-            origin, number = _identity(copy[0])
-            origin = origin if found.relays else ME
+            named, number = _identity(copy[0])
+            origin = named if found.relays else ME
             goes = t.TRUE if found.relays else DEST(ME, number, to)
             run.need(t.and_(v.equal(copy[0], message(origin, number)), goes), OWN_COPIES)
+            if named in branch.bound:  # the obligation implies the equation, which spares Z3 a quantifier
+                branch = branch._replace(test=t.and_(branch.test, t.eq(named, origin)))
             return Transmission(
                 branch, to, list(shapes.cells(found.control, control, CONTROL, run.need)), number, origin
             )
@@ -306,7 +310,9 @@ def layout(shape: Shape, numbers: Iterator[str]) -> str:
     """A kind of signal in words, such as ("ack", t), with these names for its numbers."""
     if isinstance(shape, Fields):
         parts = [layout(part, numbers) for part in shape.parts]
+        while parts[-2:] == ["...", "..."]:
+            parts.pop()
         return ".".join(parts[:2]) if shape.kind is Message else f"({', '.join(parts)})"
-    return (
-        repr(shape.value) if isinstance(shape, Fixed) else next(numbers) if isinstance(shape, shapes.Scalar) else "..."
-    )
+    if isinstance(shape, shapes.Scalar) and shape.is_key:
+        return next(numbers)
+    return repr(shape.value) if isinstance(shape, Fixed) else "..."

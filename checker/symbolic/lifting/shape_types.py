@@ -27,6 +27,8 @@ class Scalar:
 
     sort: str
     offset: int = 0
+    is_key: bool = True
+    """Whether it helps to identify an entry that has it."""
 
     def value(self, term: Term) -> Value:
         """The Python value that a term of this sort stands for."""
@@ -105,7 +107,7 @@ def has_optional(shape: Shape | None) -> bool:
 
 
 def _scalars(shape: Shape | None, place: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], Scalar]]:
-    if isinstance(shape, Scalar):
+    if isinstance(shape, Scalar) and shape.is_key:
         yield place, shape
     elif isinstance(shape, Fields):
         for i, part in enumerate(shape.parts):

@@ -101,8 +101,8 @@ STORABLE = "store numbers, tuples with one item for each process, frozensets, an
 
 def join(a: Shape | None, b: Shape) -> Shape:
     """The shape that has the values of both. Raises Outside where there is none."""
-    if a is None or a == b:
-        return b
+    if a is None or a == b or (isinstance(b, Scalar) and a == Scalar(b.sort, is_key=False)):
+        return a or b
     a, b = (shape_of(s.value) if isinstance(s, Fixed) else s for s in (a, b))
     if Fixed(None) in (a, b):
         return _or_none(b if a == Fixed(None) else a)

@@ -35,15 +35,17 @@ from .variables import Place, parts, recast, symbols_in, with_parts
 
 Loop = ast.While | ast.For
 BEFORE, LOCAL, MARK = "before", "loop variable ", "loop result "
+OUTER = {x: t.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
+"""What a turn calls the variables of the call in which its loop runs."""
 STAY = "the other entries that the inner loop will handle stay as they are"
 IN_STATE = "let the loop use only what the method stores in the state afterwards"
 IN_ORDER = "append each message or packet to one list, and put that list into the Step"
 
 
-class _Call(Path):
+class Call(Path):
     """One path through a method. `at_loop` runs in the place of its loop."""
 
-    at_loop: Callable[[_Call, Loop], None]
+    at_loop: Callable[[Call, Loop], None]
     moves: list[Move]
     first: dict[Place, Value]
     """What the loop may change, as it is before the first turn."""
@@ -52,12 +54,15 @@ class _Call(Path):
     """For a `for` loop, the variable that holds the entries which are still to come."""
 
     def forks_here(self) -> bool:
+        """Each `if` before the loop is a fork."""
         return self.is_certain and not self.loop_place
 
     def block(self, statements: Sequence[ast.stmt]) -> Flow:
+        """Run statements one after the other."""
         return super().block(normalised(statements))
 
     def statement(self, node: ast.stmt) -> Flow:
+        """Run one statement."""
         if not isinstance(node, Loop) or node.orelse or not self.forks_here():
             return super().statement(node)
         if isinstance(node, ast.For):
@@ -70,32 +75,27 @@ class _Call(Path):
         self.at_loop(self, node)
         return GOES_ON
 
-    def carried(self, node: Loop) -> dict[Place, Value]:
-        """The parts of the variables that have a value, and that the loop may change."""
-        known = self.scope.variables
-        return {at: x for name in changed_by(node) if name in known for at, x in parts(known[name], (name,))}
-
-    def put(self, new: dict[Place, Value]) -> None:
-        """Replace parts of variables."""
-        for name in dict.fromkeys(str(at[0]) for at in new):
-            self.bind(name, with_parts(self.scope.variables.get(name), new, (name,)))
-
 
 class Stepwise(MethodRun):
     """The interpreter that `lift_protocol` takes in order to make each turn of a loop a step."""
 
+    def call_class(self, handler: Handler) -> type[Call]:
+        """The interpreter for one path through the handler's method."""
+        return Call
+
     def handlers(self, model: Model, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
         """Give the handler its moves, and make a handler of each loop in it. Raises Outside."""
 
-        def call(decisions: list[bool], at_loop: Callable[[_Call, Loop], None] | None = None) -> _Call:
-            run = _Call(self.load, handler.place, decisions)
+        def call(decisions: list[bool], at_loop: Callable[[Call, Loop], None] | None = None) -> Call:
+            run = self.call_class(handler)(self.load, handler.place, decisions)
             run.at_loop, run.choices = (at_loop, run.choices) if at_loop else (lambda *_: None, self.choices)
             run.moves = list(moves_of(run, model, handler, found, BEFORE if at_loop else STATE))
             return run
 
+        if handler.name == "start":
+            return super().handlers(model, handler, found)
+        found.state = variables.keyed_by_messages(found.state)
         paths, handlers = list(every_path(call)), self.split(handler, found)
-        if not any(path.loop_place for path in paths):
-            return MethodRun(self.load, self.place).handlers(model, handler, found)
         shape = found.state
         widen(found, [move for path in paths for move in path.moves])
         for path in paths:
@@ -126,12 +126,19 @@ class _Cut:
         self.fills_set = False
         """Whether a turn adds to a set that was taken to be always empty."""
 
-    def lifted(self, call: Callable[[Callable[[_Call, Loop], None]], _Call]) -> tuple[Handler, MethodRun]:
+    def lifted(self, call: Callable[[Callable[[Call, Loop], None]], Call]) -> tuple[Handler, MethodRun]:
         """The turns as the moves of a handler, with the interpreter that has their obligations."""
         self.fields = dict(parts(self.state))
         self._find_homes(_only_move(call(self._probe)).state)
-        shape, result = self.found.state, _only_move(last := call(self._take_turns))
-        widen(self.found, [result])
+        shape = self.found.state
+        try:
+            widen(self.found, [result := _only_move(last := call(self._take_turns))])
+        except Outside:  # what looks like a list of results may be a queue of the state that was always empty so far
+            self.lists = {at: replace(one, branches=()) for at, one in self.lists.items()}
+            with suppress(Outside):
+                widen(self.found, call(self._take_turns).moves)
+            if shape == self.found.state:
+                raise
         if shape != self.found.state:
             return self.handler, self.run  # the caller starts again with the wider shape
         if self.fills_set:
@@ -155,7 +162,7 @@ class _Cut:
                 bag = replace(values[at], kind=tuple, ascending=True)
                 list(shapes.cells(shapes.shape_of(bag), bag, LOCAL, run.need))
 
-    def _probe(self, call: _Call, node: Loop) -> None:
+    def _probe(self, call: Call, node: Loop) -> None:
         carried = call.first
         self.constants = {
             at: x for name, value in call.scope.variables.items() for at, x in parts(value, (name,))
@@ -183,7 +190,7 @@ class _Cut:
                 at: self.fields[home] for at, x in constants.items() if x == field and symbols_in(field) and not own
             }
 
-    def _take_turns(self, call: _Call, node: Loop) -> None:
+    def _take_turns(self, call: Call, node: Loop) -> None:
         scope, first = call.scope, call.first
         before, owned = dict(scope.variables), dict(scope.owned)
         lasting = {str(at[0]) for at in (*self.homes, *self.lists)}
@@ -259,7 +266,7 @@ class _Cut:
         return replace(Move(bound, *whole.items), then=self.handler if turn.goes_on else None)
 
     def _keep_on_offer(self, turn: Turn, offered: Branch, state: Value) -> None:
-        if set(variables.free_in(Many(object, (offered,)))) - {ME, SENDER, NUMBER, FROM}:
+        if set(variables.free_in(Many(object, (offered,)))) - {ME, *OUTER}:
             raise Outside("the entries of an inner loop depend on more than the state", ONE_ENTRY)
         after = {cell.symbol: cell.value for cell in shapes.cells(self.found.state, state, STATE, turn.need)}
         other, later = offered.opened(), partial(t.expand, definitions=after)
@@ -276,7 +283,7 @@ def _is_stored(branch: Branch) -> bool:
     return bool(branch.bound) and any(symbol.name.startswith(BEFORE) for symbol in branch.test.symbols)
 
 
-def _only_move(call: _Call) -> Move:
+def _only_move(call: Call) -> Move:
     if not call.loop_place or [(move.bound, move.guard) for move in call.moves] != [((), t.TRUE)]:
         raise Outside("the method does not always give one Step after its loop", "return one Step there")
     return call.moves[0]
@@ -317,4 +324,4 @@ def _closed(term: t.Term) -> t.Term:
     if any(s.takes for s in foreign):
         raise Outside("the loop reads a vector or a set that is not in the state", IN_STATE)
     term = t.expand(term, {s: t.variable(f"outer {s.name}", s.sort) for s in foreign})
-    return t.substitute(term, {x: t.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)})
+    return t.substitute(term, OUTER)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from types import SimpleNamespace
 
 from precede.models import Message, Packet, Signal
 
@@ -16,6 +17,8 @@ from .values import Branch, Many, Outside, Row, Value
 
 Place = tuple[str | int, ...]
 """The name of a variable, and the way to one of its parts through nested records."""
+UNKNOWN = SimpleNamespace(__name__="a result of an earlier turn")
+"""An item that no operation accepts."""
 
 
 def _has_parts(value: Value) -> bool:
@@ -86,6 +89,20 @@ def has_type_of(value: Value, model: Value) -> bool:
     return not isinstance(model, t.Term) or (isinstance(value, t.Term) and value.sort == model.sort)
 
 
+def keyed_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes.Shape:
+    """The shape in which a Message and processes identify an entry, so that a turn may change its flags and numbers."""
+    if isinstance(shape, shapes.Entries) and shape.item and not beside_message and _has_message(shape.item):
+        return replace(shape, item=keyed_by_messages(shape.item, True))
+    if isinstance(shape, shapes.Fields) and shape.kind is not Message:
+        return replace(shape, parts=tuple(keyed_by_messages(part, beside_message) for part in shape.parts))
+    is_field = beside_message and isinstance(shape, shapes.Scalar) and shape.sort in (t.INT, t.BOOL)
+    return replace(shape, is_key=False) if is_field and isinstance(shape, shapes.Scalar) else shape
+
+
+def _has_message(shape: shapes.Shape) -> bool:
+    return isinstance(shape, shapes.Fields) and (shape.kind is Message or any(map(_has_message, shape.parts)))
+
+
 def marked(branch: Branch, name: str) -> Branch:
     """Each item of the branch any number of times. The function `name` shows what later code does with them."""
     bound = (t.fresh(t.INT), *branch.bound)
@@ -95,7 +112,7 @@ def marked(branch: Branch, name: str) -> Branch:
 
 def unknown_items(kind: type, name: str) -> Many:
     """A list or a tuple to which code may append, and whose items it cannot use."""
-    return Many(kind, (marked(Branch((), t.TRUE, Ellipsis), name),), ordered=True)
+    return Many(kind, (marked(Branch((), t.TRUE, UNKNOWN), name),), ordered=True)
 
 
 def kept_and_added(before: Many, after: Value) -> tuple[t.Term, list[Branch]]:
@@ -113,7 +130,7 @@ def kept_and_added(before: Many, after: Value) -> tuple[t.Term, list[Branch]]:
             continue
         test, item = v.substitute(v.pair(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
         earlier = t.or_(*(t.exists(own.bound, x) for x in kept), *(b.test for b in added))
-        is_same = item is own.item or (Ellipsis not in (item, own.item) and valid(v.equal(item, own.item)))
+        is_same = item is own.item or (UNKNOWN not in (item, own.item) and valid(v.equal(item, own.item)))
         if not is_same or not valid(t.not_(t.and_(earlier, test))):
             raise error
         kept.append(test)
@@ -122,6 +139,8 @@ def kept_and_added(before: Many, after: Value) -> tuple[t.Term, list[Branch]]:
 
 def appended(before: Many, after: Value) -> list[Branch]:
     """The items that code has appended to `unknown_items`. Raises Outside if it did anything else."""
+    if not before.branches:
+        return list(v.branches(after))
     kept, added = kept_and_added(before, after)
     if not valid(t.eq(kept, before.branches[0].test)):
         raise Outside("the loop removes or reorders results of earlier turns", "only append to the list of results")

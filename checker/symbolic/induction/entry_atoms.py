@@ -1,0 +1,228 @@
+"""Templates for queues whose entries keep flags, numbers, vectors or sets beside their message.
+
+They relate a *mention* of a message (an entry, a signal, a copy) to the messages before it, as in "if an entry of U has
+needs = False, then all earlier messages of its sender are delivered".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from itertools import product
+from typing import NamedTuple
+
+from ..lifting import terms as f
+from ..lifting.algorithm import CONTROL, DEST, STATE
+from ..lifting.shapes import Entries, Fields, field_names
+from ..lifting.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, lt, not_, or_
+from . import atoms
+from .atoms import DELIVERED, HAS_ARRIVED, HAS_LEFT, SENT, Atom, Family, e, name_of
+from .buffers import collections
+from .clocks import CLOCK, d, k, q, t, u, within
+from .meanings import Slot, slots
+from .network import KNOWN, OLDER, of_all
+from .network_conditions import NetworkConditions
+
+WAS_SENT = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
+ALWAYS = Atom(f.TRUE, "{k} is not {d}", 0)
+"""No restriction; `clauses` leaves these words out."""
+LATER, FOREIGN = {t: u, d: e}, {k: q, t: u, d: e}
+
+
+class Mention(NamedTuple):
+    """That an entry, a signal or a copy is about k.t, and perhaps d. `fields` are functions of its `key`."""
+
+    atom: Atom
+    symbol: Symbol
+    key: Sequence[Term]
+    hidden: Sequence[Term]
+    fields: Sequence[Slot]
+    ahead: Symbol | None = None
+    names: Sequence[str] = ()
+    """For an entry, what the parts of its key are called, after the owner."""
+
+    def about(self, names: dict[Term, Term]) -> Mention:
+        """The same for other variables."""
+        names = names | {x: f.fresh(x.sort) for x in self.hidden}
+        key, hidden = ([names.get(x, x) for x in some] for some in (self.key, self.hidden))
+        return self._replace(atom=self.atom.about(names), key=key, hidden=hidden)
+
+    def having(self, test: Term, text: str, more: Sequence[Term] = ()) -> Atom:
+        """That there is such a mention which passes a test."""
+        return Atom(exists([*self.hidden, *more], and_(self.symbol(*self.key), test)), f"{self.atom.text} {text}", 1.1)
+
+    def of_form(self, sort: str, *at: Term) -> Iterator[tuple[Term, str]]:
+        """The fields that have a value of this sort at these further arguments, with their names."""
+        for slot in self.fields:
+            whole = of_all(slot.symbol)
+            if (whole.sort, whole.takes[len(self.key) :]) == (sort, tuple(x.sort for x in at)):
+                yield whole(*self.key, *at), _field_name(slot)
+
+
+def _field_name(slot: Slot) -> str:
+    name = slot.symbol.name.rpartition(".")[2]
+    return f"item {name}" if name.isdigit() else name
+
+
+def _key_names(shape: Entries | None) -> list[str]:
+    if shape is None or not isinstance(shape.item, Fields):
+        return []
+    names = field_names(shape.item.kind)
+    return [names[place[0]] if names else f"item {place[0]}" for place in shape.keys()]  # noqa: SIM118 (no dict)
+
+
+def has_own_fields(conditions: NetworkConditions) -> bool:
+    """Whether the entries of a queue have more in them than a key and parts of a message or a packet."""
+    return conditions.protocol.is_stepwise and any(
+        relation.ahead and _fields(conditions, relation.symbol)
+        for relation in atoms.relations(conditions.protocol, conditions.originals)
+    )
+
+
+def _fields(conditions: NetworkConditions, entries: Symbol) -> list[Slot]:
+    own = (slot for slot in slots(conditions.protocol.state, STATE, STATE) if slot.symbol not in conditions.originals)
+    return [slot for slot in own if of_all(slot.symbol).name.startswith(f"{entries.name}.entry")]
+
+
+def _mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Mention]:
+    carried = [x for x in slots(conditions.protocol.control, CONTROL, CONTROL) if x.symbol not in conditions.originals]
+    shapes = {f"all {path}": shape for path, shape in collections(conditions.protocol.state)}
+    yield Mention(HAS_LEFT, HAS_LEFT.term.data, (k, t, d), (), carried)
+    for relation in atoms.relations(conditions.protocol, conditions.originals):
+        for key, hidden in (x for x in relation.instances() if t in x[0] and k in x[0]):
+            atom = relation.at(key, hidden)._replace(cost=1)
+            if occurs(and_(not_(eq(k, d)), atom.term)) and not occurs(and_(atom.term, not_(WAS_SENT.term))):
+                fields, names = _fields(conditions, relation.symbol), _key_names(shapes.get(relation.symbol.name))
+                yield Mention(atom, relation.symbol, key, hidden, fields, relation.ahead, names)
+
+
+def _counters(conditions: NetworkConditions, owner: Term, *at: Term) -> Iterator[tuple[Term, str]]:
+    """The single numbers of a process, or the items of its vectors."""
+    for slot in slots(conditions.protocol.state, STATE, STATE):
+        fits = (slot.symbol.sort, slot.symbol.takes, slot.present) == (INT, (PROCESS,) * len(at), f.TRUE)
+        if fits and slot.symbol not in conditions.originals:
+            yield of_all(slot.symbol)(owner, *at), f"{slot.named(list(map(name_of, at)))} of {name_of(owner)}"
+
+
+def _stages(one: Mention) -> Iterator[Atom]:
+    """The mention, and the same with each value of its flags."""
+    yield one.atom
+    for x, name in one.of_form(BOOL):
+        yield from (one.having(x, f"with {name} = True"), one.having(not_(x), f"with {name} = False"))
+    yield from (one.having(x, f"with {{d}} in {name}") for x, name in one.of_form(BOOL, d))
+
+
+def _oddities(conditions: NetworkConditions, one: Mention) -> Iterator[Atom]:
+    """What is often never true: two numbers for one process, or a number that its counter has not given out."""
+    x, y = f.fresh(INT), f.fresh(INT)
+    for has, name in one.of_form(BOOL, d, x):
+        yield one.having(and_(has, f.substitute(has, {x: y}), lt(x, y)), f"with two pairs ({{d}}, _) in {name}", [x, y])
+    for (number, name), (counter, text) in product(_open_numbers(one), _counters(conditions, one.key[0])):
+        yield one.having(le(counter, number), f"with {name} at least {text}")
+
+
+def _open_numbers(one: Mention) -> list[tuple[Term, str]]:
+    return [(x, name) for x, name in zip(one.key[1:], one.names, strict=False) if x in one.hidden and x.sort == INT]
+
+
+def _below(one: Mention, p: Term) -> Iterator[Atom]:
+    """That a number of the mention, or its number for process p, is below t."""
+    x, P = f.fresh(INT), name_of(p)
+    yield from (one.having(lt(number, t), f"with {name} below {{t}}") for number, name in one.of_form(INT))
+    yield from (one.having(lt(number, t), f"with {name}[{P}] below {{t}}") for number, name in one.of_form(INT, p))
+    for has, name in one.of_form(BOOL, p, x):
+        yield one.having(and_(has, lt(x, t)), f"with ({P}, a number below {{t}}) in {name}", [x])
+
+
+def _successor(one: Mention) -> tuple[Mention, Term]:
+    """For an entry at the receiver: that q has one about a message of k, and that this comes after k.t."""
+    later, n = one.about({d: q}), f.fresh(INT)
+    atom = later.atom._replace(text=later.atom.text.replace("{t}", "a number above {t}"))
+    return later._replace(atom=atom, key=[n if x is t else x for x in later.key], hidden=[n, *later.hidden]), lt(t, n)
+
+
+def _unheeded(one: Mention, received: Sequence[Mention]) -> Iterator[Atom]:
+    """That the sender has no entry about a successor of k.t that is older than this mention, by their numbers."""
+    for (number, name), (entry, follows) in product(one.of_form(INT), map(_successor, received)):
+        for place, its_name in (x for x in _open_numbers(entry) if x[0] is not entry.hidden[0]):
+            older = entry.having(and_(follows, lt(place, number)), f"with {its_name} below that entry's {name}")
+            yield one.having(not_(older.term), f"and it is not so that {older.text}")
+
+
+def _orders(mentions: Sequence[Mention]) -> Iterator[Family]:
+    """That a queue is in the order of the numbers of its messages, or that all its messages precede another's."""
+    for one, other in product([x for x in mentions if x.ahead and not x.hidden], repeat=2):
+        other = other.about(LATER if one.key[0] is k else {t: u})
+        both = Atom(and_(one.atom.term, other.atom.term), f"{one.atom.text} and {other.atom.text}", 0.5)
+        atom = Atom(lt(t, u), "{t} is below {u}", 0.5)
+        if one.ahead and one.ahead == other.ahead:
+            ahead = one.ahead(*one.key, *other.key[1:])
+            atom = Atom(eq(ahead, atom.term), f"the former is ahead exactly if {atom.text}", 0.5)
+        yield Family(list(both.term.free), both, [atom], 1)
+
+
+def _names_message(number: Term, sender: Term, receiver: Term, top: Term) -> Term:
+    return or_(eq(number, f.ZERO), and_(DEST(sender, number, receiver), le(number, top)))
+
+
+def _reasons(conditions: NetworkConditions, one: Mention, queues: Sequence[Mention]) -> Iterator[Family]:
+    """For Delivery: what an entry at the sender waits for, and that it waits only for its own past."""
+    p, reasons, odd = f.fresh(PROCESS), [], []
+    for x, name in one.of_form(INT, p):
+        strange = not_(_names_message(x, p, k, CLOCK(k, t, p)))
+        odd.append(one.having(strange, f"where an item of {name} is neither 0 nor an earlier message to {{k}}", [p]))
+        odd.append(one.having(le(t, x), f"where an item of {name} is at least {{t}}", [p]))
+        for y, text in _counters(conditions, k, q):
+            reasons.append(one.having(lt(f.substitute(y, {q: p}), x), f"with {name}[q] above {text} for some q", [p]))
+    reasons += [_of_earlier(other.atom) for other in queues]
+    yield Family((k, t, d), ALWAYS._replace(cost=2), odd, 1)
+    for stage in _stages(one):
+        first = and_(stage.term, not_(_of_earlier(stage).term))
+        yield Family((k, t, d), stage._replace(cost=2), reasons, 2)
+        yield Family((k, t, d), Atom(first, stage.text + " and no such entry of an earlier message", 2.5), reasons, 2)
+
+
+def _of_earlier(atom: Atom) -> Atom:
+    other = atom.about(LATER)
+    return Atom(exists([u, e], and_(other.term, lt(u, t))), other.text + " for some {u} below {t}")
+
+
+def families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
+    """The templates for a protocol that `has_own_fields`. `occurs` is that of `atoms.families`."""
+    protocol, mentions = conditions.protocol, list(_mentions(conditions, occurs))
+    for relation in atoms.relations(protocol, conditions.originals):
+        yield atoms.equal_keys(protocol, relation)
+    stages = [atom for one in mentions for atom in _stages(one) if occurs(atom.term)]
+    vectors = [*_counters(conditions, k, d), *_counters(conditions, d, k)]
+    reached = [Atom(le(t, x), text + " is at least {t}", 1.1) for x, text in vectors]
+    beyond = [Atom(lt(KNOWN(k, k), x), text + " is above the count of messages of {k}") for x, text in vectors]
+    odd = [x for one in mentions for x in _oddities(conditions, one)]
+    yield Family((k, d, t), ALWAYS, [*beyond, *odd], 1)
+    yield Family((k, d, t), ALWAYS, [SENT, WAS_SENT, DELIVERED, HAS_ARRIVED, *stages], 2)
+    yield Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED, *stages, *reached])
+    yield from _orders(mentions)
+    text = " is 0 or the number of a message of {k} that {d} has delivered"
+    named = [Atom(_names_message(x, k, d, KNOWN(d, k)), name + text, 3) for x, name in _counters(conditions, d, k)]
+    yield Family((k, d), Atom(f.TRUE, "{k} and {d} are any processes", 0), named, 1)
+    yield Family((k, t, d), DELIVERED._replace(cost=2), [*stages, *reached], 4)
+    queues = [one for one in mentions if one.key[0] is k and one.ahead]
+    yield from (family for one in queues for family in _reasons(conditions, one, queues))
+
+    later = [atom.about(LATER) for atom in stages] + [x for one in mentions for x in _below(one.about(LATER), d)]
+    older = [Atom(OLDER(k, t, k, u, d), "{k}.{t} left for {d} before {k}.{u} did", 0.7)] * conditions.keeps_order
+    earlier = [DELIVERED, *(one.atom for one in mentions if one.ahead), *older, atoms.same(d, e)]
+    before = Atom(and_(SENT.term, SENT.about(LATER).term, lt(t, u)), SENT.text + " before {k}.{u} to {e}")
+    yield Family((k, t, d, u, e), before, [*earlier, *later])
+
+    received = [one for one in mentions if one.key[0] is d and one.symbol.name.startswith(f"all {STATE}")]
+    pending = and_(SENT.term, not_(DELIVERED.term), not_(eq(q, k)))
+    text = SENT.text + " and is not delivered and {q} is another process"
+    heard = [Atom(le(t, KNOWN(q, k)), "{q} knows of {k}.{t}", 0.5)]
+    heard += [Atom(le(t, x), name + " is at least {t}") for x, name in _counters(conditions, q, k)]
+    heard += [one.having(follows, "")._replace(text=one.atom.text) for one, follows in map(_successor, received)]
+    yield Family((k, t, d, q), Atom(pending, text), heard, 2)
+
+    follows = and_(pending, SENT.about(FOREIGN).term, le(t, CLOCK(q, u, k)))
+    own = [one.about(FOREIGN) for one in queues]
+    waits = [HAS_LEFT.about(FOREIGN), *(x for one in own for x in (*_below(one, k), *_unheeded(one, received)))]
+    context = Atom(follows, text + " which knew of it when it sent {q}.{u} to {e}")
+    yield Family((k, t, d, q, u, e), context, [*waits, atoms.same(k, e)], 2)
