@@ -106,7 +106,7 @@ THEOREM = Format(
         "properties.*.verdict": "proved, violated or open",
         "properties.*.reason": "why no proof was found, or null",
         "invariant": "the facts on which the proved properties rest",
-        "invariant[].about": "state (every process state), control (every copy) or system (every global state)",
+        "invariant[].about": "state (every process state), control (every copy), signal or system (every global state)",
         "invariant[].text": "the fact in words",
         "lost": "the facts that were given up, in this order",
         "lost[].text": "the fact in words",

@@ -15,6 +15,7 @@ from ...report import CHANNEL_TEXT, aligned, assumptions
 from ...trace import Trace
 from ...trace.text import show_run
 from ..lifting.algorithm import CONTROL, STATE
+from ..lifting.protocol import SIGNAL
 from ..lifting.values import Outside
 from .conditions import SYSTEM, Condition
 from .guesses import Fact
@@ -22,6 +23,7 @@ from .guesses import Fact
 HEADINGS = {
     STATE: 'at every process ("known" messages are those in its causal past)',
     CONTROL: 'on every copy ("earlier" messages are those in the causal past of its send)',
+    SIGNAL: 'on every signal ("earlier" messages are those in the causal past of its sender when it left)',
     SYSTEM: "in the whole system (q and e are processes, _ is some value; k and d differ unless they are compared)",
 }
 FINITE = "a causal past is finite"

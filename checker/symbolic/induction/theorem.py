@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from copy import copy
 from dataclasses import replace
+from functools import cache
 from typing import Any
 
 from precede.proofs.answering import signals_between_questions
@@ -34,6 +35,7 @@ from .conditions import SYSTEM, Conditions
 from .guesses import Fact, Guesses
 from .loop_samples import ObservedInTurns
 from .meanings import slots
+from .moment_proof import MomentProof, moment_proof
 from .network import basics
 from .network_conditions import NetworkConditions
 from .network_samples import every_state, sample_protocol
@@ -110,6 +112,8 @@ class _Attempt:
         self.loaded, self.bounds = self.question.calls.loaded, self.question.bounds
         self.is_weak = self.loaded.model.semantic or "CausalOrder" not in outcome.names
         """Whether the proof must do without causal order."""
+        self.moments: MomentProof | None = None
+        """Given while the proof is tried in the theory of moments."""
 
     def _tick(self, text: str) -> None:
         self.on_text(text)
@@ -150,9 +154,11 @@ class _Attempt:
     def run(self) -> None:
         outcome = self.outcome
         judged = [*self.question.properties, *(h for h in self.hints if h.name not in outcome.names)]
+        moments = cache(lambda: None if self.is_weak else moment_proof(self.loaded, self.bounds, self._tick))
         first = self._explored(judged, None if self.loaded.model.direct else FIRST_STATES)
         if first.result.verdict == "incomplete" and first.result.stopped == too_many_states(FIRST_STATES):
-            self._lifted()
+            if not isinstance(moments(), MomentProof):
+                self._lifted()
             first = self._explored(judged)
         if first.result.verdict == "violated":
             outcome.violated = [p.name for p in first.result.properties if p.verdict == "violated"]
@@ -162,6 +168,32 @@ class _Attempt:
             outcome.stopped = why_incomplete(first.result)
             return
         outcome.holds_within_bound = True
+        if found := moments():
+            self._by_both_theories(found)
+        else:
+            self._by_pasts()
+        if outcome.verdict == "open" and not outcome.stopped:
+            self._seek()
+
+    def _by_both_theories(self, moments: MomentProof | Outside) -> None:
+        """Try the theory of moments. If something stays open, try the usual way too, and keep the better outcome."""
+        outcome, usual = self.outcome, copy(self)
+        usual.outcome = other = replace(outcome, reasons={}, uses={})
+        try:
+            if isinstance(moments, Outside):
+                raise moments
+            self.moments, outcome.notes, outcome.lemmas = moments, moments.notes, moments.lemmas
+            if self._are_correct(samples := moments.samples()):
+                self._prove(moments.protocol, samples)
+        except Outside as error:
+            outcome.outside = error
+        if outcome.verdict not in ("proved", "violated") and not outcome.stopped:
+            with suppress(Outside):
+                usual._by_pasts()
+                if outcome.outside or other.violated or len(other.proved) > len(outcome.proved):
+                    vars(outcome).update(vars(other))
+
+    def _by_pasts(self) -> None:
         algorithm = self._lifted()
         if isinstance(algorithm, Protocol):
             algorithm, samples = self._sampled(algorithm)
@@ -169,17 +201,20 @@ class _Attempt:
             raise UsageError("a proof covers --channel rendezvous only for a model that says direct = False")
         else:
             samples = (sample_weak if self.is_weak else sample)(self.loaded, algorithm, self.bounds, self._tick)
+        if self._are_correct(samples) and not self._by_differences(algorithm):
+            self._prove(algorithm, samples)
+
+    def _are_correct(self, samples: Samples) -> bool:
+        """Note what the random runs have shown; False if one of them violates a property."""
+        outcome = self.outcome
         outcome.calls, outcome.values = samples.calls, samples.values
         for name, (bounds, schedule) in samples.violations.items():
             if name in outcome.names:
                 shrinking = Shrinking(self.loaded, name, lambda: False, self.on_text)
                 small = shrinking.shrink(shrinking.start(bounds, schedule))
                 outcome.violated, outcome.trace = [name], recorded(self.loaded, small, name, "precede prove")
-                return
-        if not self._by_differences(algorithm):
-            self._prove(algorithm, samples)
-        if outcome.verdict == "open" and not outcome.stopped:
-            self._seek()
+                return False
+        return True
 
     def _prove(self, algorithm: Algorithm | Protocol, samples: Samples) -> None:
         proved, facts = self._induction(algorithm, samples)
@@ -209,6 +244,8 @@ class _Attempt:
                 if not f"{slot.symbol.name}.".startswith(skipped)
             ]
 
+        if self.moments:
+            return self.moments.search(samples, hints, self.effort, self.deadline)
         rest = hints, self._tick, self.effort, self.deadline
         if isinstance(algorithm, Algorithm) and isinstance(samples, WeakSamples):
             self.weak = WeakSearch(self.question, algorithm, samples, *rest)
@@ -270,6 +307,10 @@ class _Attempt:
             return all(world.value(fact.formula) for world in worlds for fact in facts if fact.holder == holder)
 
         wrong = f"the invariant that Z3 proved is false in a run; {OUR_FAULT}"
+        if self.moments:
+            answers = list(self.moments.judged(facts, self.outcome.global_sends))
+            self.outcome.global_states, self.outcome.stopped = len(answers), None if all(answers) else wrong
+            return all(answers)
         if isinstance(algorithm, Protocol):
             formulas = [*basics(algorithm).values(), *(fact.formula for fact in facts if fact.holder == SYSTEM)]
             bounds = replace(self.bounds, sends=self.outcome.global_sends, sends_per_process=None)

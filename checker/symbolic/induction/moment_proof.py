@@ -1,0 +1,102 @@
+"""The parts of a proof in the theory of moments, for models whose signals wait, carry vectors or hand on a token."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+
+from precede.proofs.answering import signals_between_questions
+
+from ...bounds import Bounds
+from ...loading import LoadedModel
+from ...result import SendEvent
+from ..lifting.algorithm import defines
+from ..lifting.prompt import lift_prompt
+from ..lifting.protocol import SIGNAL, Protocol
+from ..lifting.shape_types import has_groups
+from ..lifting.solver import valid
+from ..lifting.values import Outside
+from .guesses import Fact
+from .meanings import slots
+from .moment_conditions import TURNS, MomentConditions
+from .moment_guesses import MomentGuesses
+from .moment_samples import Counted, sample_moments
+from .network_samples import COMPARED, Observed, levels, random_events
+from .samples import Samples
+from .search import Search
+
+RETURNS = "the model's recursion or `while` loop ends in every call"
+NOTES = {"packet": 'a "packet" is a copy or a signal; its past is that of its sender, with its own message'}
+
+
+class _Search(Search):
+    templates: MomentGuesses
+
+    def candidates(self) -> list[Fact]:
+        return [*self.templates.strongest({fact.formula for fact in self.lost}), *super().candidates()]
+
+
+class MomentProof:
+    """The samples, the search and the second check for one model."""
+
+    def __init__(
+        self, loaded: LoadedModel, conditions: MomentConditions, bounds: Bounds, tick: Callable[[str], None]
+    ) -> None:
+        self.loaded, self.conditions, self.bounds, self.tick = loaded, conditions, bounds, tick
+        self.protocol, self.notes = conditions.protocol, NOTES
+        self.lemmas = [RETURNS] * any(handler.name in TURNS for handler in self.protocol.handlers)
+
+    def samples(self) -> Samples:
+        """Take random runs. Raises Outside where the formulas differ from Python."""
+        return sample_moments(self.loaded, self.conditions, self.bounds, self.tick)
+
+    def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
+        """The search for an invariant among the templates that are true of the samples."""
+        guesses = MomentGuesses(self.conditions, samples.worlds, self.tick)
+        search = _Search(self.conditions, [], hints, self.tick, effort, deadline)
+        search.templates = guesses
+        return search
+
+    def judged(self, facts: Sequence[Fact], sends: int) -> Iterator[bool]:
+        """For a shortest run to each global state with so many sends, whether the facts hold at its end."""
+        start = Counted(self.loaded, self.conditions, replace(self.bounds, sends=sends, sends_per_process=None))
+        for one in (one for level in levels(start, self.tick) for one in level):
+            self.tick("judging the invariant")
+            worlds = one.samples(one.run.processes, one.transmitted)  # the older packets were judged when they left
+            yield all(world.value(fact.formula) for holder, world in worlds for fact in facts if fact.holder == holder)
+
+
+def moment_proof(loaded: LoadedModel, bounds: Bounds, tick: Callable[[str], None]) -> MomentProof | Outside | None:
+    """None for a model to which the theory of moments does not apply, or adds nothing; Outside if it does not lift."""
+    model = loaded.model
+    if model.direct or defines(model, "joint") or bounds.channel == "rendezvous" or not defines(model, SIGNAL):
+        return None
+    if not _seems_prompt(loaded, bounds):
+        return None
+    with signals_between_questions():
+        try:
+            protocol = lift_prompt(model, bounds.dests)
+        except Outside as error:
+            return error
+        if protocol.relays or has_groups(protocol.state, protocol.control, *protocol.signals):
+            return None
+        conditions = MomentConditions(protocol, bounds)
+        carried = [slot.symbol for shape in protocol.signals for slot in slots(shape, SIGNAL, SIGNAL)]
+        waits = any(handler.name == SIGNAL and not valid(handler.enabled) for handler in protocol.handlers)
+    proof = MomentProof(loaded, conditions, bounds, tick)
+    return proof if proof.lemmas or any(symbol.takes or waits or conditions.token for symbol in carried) else None
+
+
+def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
+    """Whether in some random runs all copies leave in their send, and are delivered when they are received."""
+    for seed, (processes, sends) in enumerate(COMPARED[:4]):
+        observed = Observed(
+            loaded, Protocol(), replace(bounds, processes=processes, sends=sends, sends_per_process=None)
+        )
+        for event in random_events(observed, seed):
+            taken = observed.run.take(event)
+            dests = sorted(event.dests) if isinstance(event, SendEvent) else []
+            delivered = (taken.message,) if taken.taken and taken.message else ()
+            if ([one.packet.to for one in taken.transmitted if one.sent], taken.delivered) != (dests, delivered):
+                return False
+    return True

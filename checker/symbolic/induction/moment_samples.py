@@ -1,0 +1,201 @@
+"""Runs with the counters of `moments`: they give the samples, and the second check of the invariant."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from random import Random
+from typing import Any
+
+from precede.models import Packet, Step
+
+from ...bounds import Bounds
+from ...loading import LoadedModel
+from ...result import Event, InternalEvent, ReceiveEvent, SendEvent
+from ...run import StepTaken, Transit
+from ..lifting.algorithm import CONTROL, DEST, ME, SENDER, STATE, TO
+from ..lifting.concrete import tabulate
+from ..lifting.evaluation import Tables, World
+from ..lifting.protocol import SIGNAL, Handler
+from ..lifting.repetitions import AFTERWARDS, BEFOREHAND
+from ..lifting.terms import INT, Symbol
+from .clocks import AMOUNT, CLOCK, LATEST
+from .conditions import SYSTEM
+from .formula_steps import Result, steps_of
+from .loop_samples import ObservedInTurns
+from .moment_conditions import MomentConditions
+from .moments import AMONG_ADDRESSED, AMONG_ALL, BEHIND, IDLE, KIND, TAKEN, symbols_at
+from .network_samples import COMPARED, Observed, compare, compare_calls, random_events
+from .samples import Samples, counts, world_of
+from .tokens import SINGLE
+
+RUNS = (*COMPARED, *((3, 12), (4, 12)) * 5)
+"""The processes and the sends of each run; the later runs only give samples."""
+MORE_RUNS, FEW_SIGNALS = ((4, 20), (5, 20), (6, 20)) * 3, 40
+"""Further runs are taken, and their steps with signals compared, until there are so many such steps."""
+MOST_SAMPLES = 400
+PACKETS, KNOWN, MESSAGES, ADDRESSED = symbols_at("now")
+
+
+class Counted(ObservedInTurns):
+    """A run with the functions of `moments`. `left` has, by its number, the moment at which each packet left."""
+
+    transmitted: tuple[Transit, ...] = ()
+    """The packets of the latest step."""
+
+    def __init__(self, loaded: LoadedModel, conditions: MomentConditions, bounds: Bounds) -> None:
+        super().__init__(loaded, conditions.protocol, bounds)
+        self.conditions, self.counters, self.left = conditions, Tables(), dict[int, Tables]()
+
+    def _get(self, symbol: Symbol, *at: int) -> int:
+        return self.counters.get(symbol, {}).get(at, 0)
+
+    def _set(self, symbol: Symbol, values: dict[Any, int]) -> None:
+        self.counters = self.counters | {symbol: self.counters.get(symbol, {}) | values}  # samples keep the old ones
+
+    def _count(self, symbol: Symbol, *at: int) -> int:
+        self._set(symbol, {at: (number := self._get(symbol, *at) + 1)})
+        return number
+
+    def take(self, event: Event) -> StepTaken:
+        """Take a step, and count its packets in the order of `MomentConditions`."""
+        assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
+        p, is_send, state = event.process, isinstance(event, SendEvent), self.run.states[event.process]
+        taken = Observed.take(self, event)
+        self.transmitted = taken.transmitted
+        known = {(p, k): t for (k,), t in counts(self.run.pasts[p]).items()}
+        copies, signals = [x for x in taken.transmitted if x.sent], [[x] for x in taken.transmitted if not x.sent]
+        if len(signals) > 1:  # the run has sorted them by their receivers
+            order = self._steps(p, state, taken)[event.alternative].packets
+            signals.sort(key=lambda group: order.index(group[0].packet))
+        for group in [*signals, copies] if is_send and self.conditions.signals_first else [copies, *signals]:
+            then = {old: self.counters.get(new, {}) for old, new in zip(*map(symbols_at, ("then", "now")), strict=True)}
+            self.left = self.left | {one.number: then for one in group}
+            self._set(KNOWN, known if group is copies else {})
+            for d in (one.packet.to for one in group):
+                place = self._count(PACKETS, p, d)
+                self._set(BEHIND, {(p, d, place, k): self._get(KNOWN, p, k) for k in self.run.processes})
+            if is_send and group is copies and taken.message:
+                self._number(*taken.message)
+        return taken
+
+    def _number(self, p: int, t: int, dests: frozenset[int]) -> None:
+        self._set(LATEST, {(p, t, d): t if d in dests else self._get(LATEST, p, t - 1, d) for d in self.run.processes})
+        for to in ((), *((d,) for d in dests)):
+            numbering, place = AMONG_ADDRESSED if to else AMONG_ALL, self._count(ADDRESSED if to else MESSAGES, *to)
+            self._set(numbering.place, {(p, t, *to): place})
+            self._set(numbering.sender, {(place, *to): p})
+            self._set(numbering.number, {(place, *to): t})
+
+    def _steps(self, p: int, state: Any, taken: StepTaken) -> tuple[Step, ...]:
+        calls, packet = self.run.calls, taken.taken.packet if taken.taken else None
+        if packet is None:
+            return calls.send(state, taken.message) if taken.message else calls.internal(p, state)
+        return calls.receive(state, packet) if isinstance(packet, Packet) else calls.signal(state, packet)
+
+    def _place(self, transit: Transit) -> int:
+        return self.left[transit.number][symbols_at("then")[0]].get(transit.packet[:2], 0) + 1
+
+    def sample(self, p: int | None = None, transit: Transit | None = None) -> World:
+        """The world of a process, of a packet in transit, or of both."""
+        run, more, variables = self.run, Tables(), {}
+        copy = None
+        if transit is not None:
+            more |= self.left[transit.number]
+            if isinstance(transit.packet, Packet) and transit.sent:
+                copy = transit.packet, transit.sent.past
+            else:
+                kind, variables = (
+                    self.handler(None, transit).kind or 0,
+                    {SENDER: transit.packet.sender, TO: transit.packet.to},
+                )
+                tabulate(self.protocol.signals[kind], transit.packet.control, SIGNAL, more)
+                more[KIND] = {(): kind}
+        if p is not None:
+            waiting = {(x.packet.sender, self._place(x)) for x in run.in_transit.values() if x.packet.to == p}
+            places = ((q, u + 1) for q in run.processes for u in range(self._get(PACKETS, q, p)))
+            more[IDLE] = {(): True}
+            more[TAKEN] = {at: True for at in places if at not in waiting}
+        world = world_of(self.protocol, len(run.processes), (p, run.states[p], run.pasts[p]) if p else None, copy)
+        world.tables |= {s: self.history.get(s, {}) for s in (DEST, CLOCK, AMOUNT)} | self.counters | more
+        top = max([self._get(MESSAGES), *self.counters.get(PACKETS, {}).values()])
+        world.domains[INT] = sorted({*world.domains[INT], *range(top + 2)})
+        world.variables |= variables
+        return world
+
+    def samples(self, processes: Iterable[int], transits: Iterable[Transit]) -> Iterator[tuple[str, World]]:
+        """The worlds of these processes and packets, and of the system, each with its holder."""
+        yield from ((STATE, self.sample(p)) for p in processes)
+        yield from ((CONTROL if one.sent else SIGNAL, self.sample(None, one)) for one in transits)
+        if token := self.conditions.token:
+            run = self.run
+            tokens = sum(self.handler(None, one).kind in token.kinds for one in run.in_transit.values())
+            for p, state in run.states.items():
+                tabulate(self.protocol.state, state, STATE, tables := Tables())
+                tokens += bool(World(len(run.processes), [], tables, {ME: p}).value(token.held))
+            yield SYSTEM, World(len(run.processes), [], {SINGLE: {(): tokens <= 1}}, {})
+
+    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[Result], samples: Samples) -> bool:
+        """Whether each step that Python gave is one of the formulas, with some turns before or after it."""
+        turns = [one for one in self.protocol.handlers if one.name in (BEFOREHAND, AFTERWARDS)]
+        if not turns or not wanted:
+            return super().agrees(handler, p, about, wanted, samples)
+
+        def continued(one: Handler, result: Result) -> Iterator[Result]:
+            other = self.copied()
+            other.run.locals[p] = other.run.locals[p]._replace(state=result[0])
+            for state, packets, delivered in steps_of(
+                self.protocol, one, other.world(p, about, tuple(wanted)), samples
+            ):
+                both = Counter(dict(result[1])) + Counter(dict(packets))
+                if any(both <= Counter(dict(step[1])) for step in wanted):
+                    yield state, frozenset(both.items()), result[2] + delivered
+
+        def closed(name: str, results: list[Result]) -> list[Result]:
+            for result in results:
+                if name == AFTERWARDS and wanted <= set(results):
+                    break
+                results += {x for one in turns if one.name == name for x in continued(one, result)} - set(results)
+            return results
+
+        before = closed(BEFOREHAND, [(self.run.states[p], frozenset(), ())])
+        return wanted <= set(closed(AFTERWARDS, [x for result in before for x in continued(handler, result)]))
+
+
+def sample_moments(
+    loaded: LoadedModel, conditions: MomentConditions, bounds: Bounds, tick: Callable[[str], None]
+) -> Samples:
+    """Take the same random runs every time, with the load and the channels of `bounds`.
+
+    Raises Outside where the formulas differ from Python, and ModelError where the model fails.
+    """
+    samples = Samples({holder: [] for holder in (STATE, CONTROL, SIGNAL, SYSTEM)})
+    signals = 0
+    for seed, (processes, sends) in enumerate((*RUNS, *MORE_RUNS)):
+        if seed >= len(RUNS) and signals >= FEW_SIGNALS:
+            break
+        counted = Counted(loaded, conditions, replace(bounds, processes=processes, sends=sends, sends_per_process=None))
+        run, schedule, compares = counted.run, list[Event](), seed < len(COMPARED)
+        for p in run.processes if compares else ():
+            compare(counted, conditions.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
+        found = list(counted.samples([1], ()))
+        for event in random_events(counted, seed):
+            tick(f"comparing the formulas with Python: {samples.values:,} values")
+            before = counted.copied()
+            schedule.append(event)
+            if (taken := counted.take(event)).wrong:
+                for name in taken.wrong:
+                    samples.violations.setdefault(name, (run.bounds, tuple(schedule)))
+                break
+            signals += (has_signal := any(not one.sent for one in taken.transmitted))
+            if compares or (has_signal and signals <= FEW_SIGNALS):
+                compare_calls(before, taken, event.process, samples)
+            found += counted.samples([event.process], taken.transmitted)
+            if counted.counters.get(MESSAGES) == {(): sends} and not run.undelivered():
+                break
+        for holder, world in found:
+            samples.worlds[holder].append(world)
+    for worlds in samples.worlds.values():
+        worlds[:] = Random(0).sample(worlds, min(len(worlds), MOST_SAMPLES))
+    return samples

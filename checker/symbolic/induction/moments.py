@@ -1,0 +1,192 @@
+"""The theory of moments: counters of the whole system, now and when a packet in transit left its sender.
+
+It gives a meaning to numbers that no causal past explains: a count of the packets of a channel, signals included, or
+the place of a message among all that were sent. Like `clocks`, it describes a run up to its first violation of causal
+order. tests/proofs/test_moments.py holds every axiom, and the effect of every step, against random runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from ..lifting import terms as f
+from ..lifting.algorithm import DEST, ME, NUMBER, SENDER
+from ..lifting.terms import BOOL, INT, ONE, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, shifted
+from .clocks import d, k, larger, q, t, u, within
+
+BEHIND = Symbol("behind packet", (PROCESS, PROCESS, INT, PROCESS), INT)
+"""behind(q, d, u, k): how many messages of k are in the past of the u-th packet from q to d, its own message included.
+
+Taking a signal adds nothing to a past. Beyond the last packet of a run the function keeps its last value.
+"""
+TAKEN = Symbol("taken", (PROCESS, INT), BOOL)
+"""taken(q, u): ME has taken the u-th packet that q transmitted to it."""
+IDLE = Symbol("between calls", (), BOOL)
+"""ME is not between two turns of a `while` loop."""
+KIND = Symbol("kind of signal", (), INT)
+"""Which of `Protocol.signals` a fact is about."""
+
+
+class Moment(NamedTuple):
+    """What has happened in the whole system up to some time."""
+
+    packets: Callable[..., Term]
+    """packets(q, d): how many copies and signals q has transmitted to d."""
+    known: Callable[..., Term]
+    """known(q, k): how many messages of k are in the causal past of q."""
+    messages: Callable[..., Term]
+    """messages(): how many messages all processes have sent."""
+    addressed: Callable[..., Term]
+    """addressed(d): how many of these go to d."""
+
+    def sent(self, k: Term) -> Term:
+        """How many messages k has sent."""
+        return self.known(k, k)
+
+    def after_packets(self, sender: Term, goes: Callable[[Term], Term]) -> Moment:
+        """After the sender has transmitted one packet to each process to which one `goes`."""
+        return self._replace(packets=lambda q, d: _one_more(and_(eq(q, sender), goes(d)), self.packets(q, d)))
+
+    def after_send(self, sender: Term) -> Moment:
+        """After the sender has sent its message NUMBER, and transmitted the copies."""
+        return self.after_packets(sender, lambda d: DEST(sender, NUMBER, d))._replace(
+            known=lambda q, k: ite(f.same((q, k), (sender, sender)), NUMBER, self.known(q, k)),
+            messages=lambda: shifted(self.messages(), 1),
+            addressed=lambda d: _one_more(DEST(sender, NUMBER, d), self.addressed(d)),
+        )
+
+    def after_delivery(self) -> Moment:
+        """After ME has delivered message NUMBER of SENDER."""
+        old, theirs = self.known, THEN.after_send(SENDER).known
+        return self._replace(known=lambda q, k: ite(eq(q, ME), larger(old(q, k), theirs(SENDER, k)), old(q, k)))
+
+    def compared(self, relation: Callable[[Term, Term], Term], other: Moment) -> Iterator[Term]:
+        """That each counter has this relation to the same counter of another moment."""
+        for symbol, ours, theirs in zip(symbols_at("now"), self, other, strict=True):
+            yield forall(symbol.axes, relation(ours(*symbol.axes), theirs(*symbol.axes)))
+
+    def same_messages(self, other: Moment) -> Iterator[Term]:
+        """That no message is sent between the two moments."""
+        yield eq(self.messages(), other.messages())
+        yield forall([d], eq(self.addressed(d), other.addressed(d)))
+        yield forall([k], eq(self.sent(k), other.sent(k)))
+
+    def stamps(self, sender: Term, goes: Callable[[Term], Term]) -> Term:
+        """That the sender's latest packet to each process to which one `goes` has the sender's present past."""
+        return forall(
+            [d, k], implies(goes(d), eq(BEHIND(sender, d, self.packets(sender, d), k), self.known(sender, k)))
+        )
+
+    def numbers(self, sender: Term) -> Iterator[Term]:
+        """That message NUMBER of the sender is the next one of the system."""
+        yield eq(AMONG_ALL.place(sender, NUMBER), shifted(self.messages(), 1))
+        is_next = eq(AMONG_ADDRESSED.place(sender, NUMBER, d), shifted(self.addressed(d), 1))
+        yield forall([d], implies(DEST(sender, NUMBER, d), is_next))
+
+    def axioms(self) -> Iterator[Term]:
+        """What is true at every moment."""
+        yield from START.compared(le, self)
+        yield forall([q, k], le(self.known(q, k), self.sent(k)))
+        yield from AMONG_ALL.counts(self.messages(), within(t, self.sent(k)))
+        yield from AMONG_ADDRESSED.counts(self.addressed(d), and_(DEST(k, t, d), le(t, self.sent(k))), d)
+
+
+def _one_more(test: Term, count: Term) -> Term:
+    return ite(test, shifted(count, 1), count)
+
+
+class Numbering(NamedTuple):
+    """Messages in the order of their sends: k.t has `place(k, t)`, and the u-th is `sender(u)`.`number(u)`.
+
+    Where only the messages to one process are numbered, each function takes that process as its last argument.
+    """
+
+    place: Symbol
+    sender: Symbol
+    number: Symbol
+
+    def counts(self, count: Term, is_sent: Term, *to: Term) -> Iterator[Term]:
+        """That the messages k.t of which `is_sent` holds have the places from 1 to `count`."""
+        yield forall([k, t, *to], eq(is_sent, within(self.place(k, t, *to), count)))
+        latest = self.place(self.sender(count, *to), self.number(count, *to), *to)
+        yield forall(to, implies(le(ONE, count), eq(latest, count)))  # the instance of the next that Z3 needs most
+        yield forall(
+            [u, *to], implies(within(u, count), eq(self.place(self.sender(u, *to), self.number(u, *to), *to), u))
+        )
+
+    def axioms(self, *to: Term) -> Iterator[Term]:
+        """Each message has a place of its own."""
+        place = self.place(k, t, *to)
+        yield forall([k, t, d], implies(DEST(k, t, d), le(ONE, place)))
+        is_there = f.same((self.sender(place, *to), self.number(place, *to)), (k, t))
+        yield forall([k, t, *to], implies(le(ONE, place), and_(is_there, DEST(k, t, *to) if to else le(ONE, t))))
+
+
+def _numbering(name: str, *to: str) -> Numbering:
+    place = Symbol(f"place {name}", (PROCESS, INT, *to), INT)
+    return Numbering(place, Symbol(f"sender {name}", (INT, *to), PROCESS), Symbol(f"number {name}", (INT, *to), INT))
+
+
+AMONG_ALL, AMONG_ADDRESSED = _numbering("among all"), _numbering("among addressed", PROCESS)
+
+
+def symbols_at(time: str) -> list[Symbol]:
+    """The counters of a moment as unknown functions."""
+    return [Symbol(f"{name} {time}", (PROCESS,) * n, INT) for name, n in zip(Moment._fields, (2, 2, 0, 1), strict=True)]
+
+
+def becoming(time: str, moment: Moment) -> dict[Symbol, Term]:
+    """The definitions that put `moment` in the place of NOW or THEN."""
+    return {symbol: field(*symbol.axes) for symbol, field in zip(symbols_at(time), moment, strict=True)}
+
+
+NOW, THEN, LATER = (Moment._make(symbols_at(time)) for time in ("now", "then", "later"))
+"""Before the step; just before SENDER transmitted the packet that ME is offered; after a step of another process."""
+START = Moment(*[lambda *_: ZERO] * 4)
+PLACE = shifted(THEN.packets(SENDER, ME), 1)
+"""The place of the offered packet in its channel."""
+EARLIER_DELIVERED = and_(
+    forall([k, t], implies(and_(DEST(k, t, ME), le(t, THEN.sent(k))), le(t, NOW.known(ME, k)))),
+    forall([k], implies(DEST(k, THEN.sent(k), ME), le(THEN.sent(k), NOW.known(ME, k)))),  # an instance that Z3 needs
+)
+"""ME has delivered the messages to it that were sent before the packet left, whether or not they are in its past."""
+EARLIER_TAKEN = and_(
+    forall([q, u], implies(within(u, THEN.packets(q, ME)), TAKEN(q, u))),
+    forall([q], implies(le(ONE, THEN.packets(q, ME)), TAKEN(q, THEN.packets(q, ME)))),  # an instance that Z3 needs
+)
+"""ME has taken the packets to it that left before this one."""
+ELSEWHERE = "a step of another process"
+
+
+def first_own_above(bound: Term, place: Term) -> Term:
+    """`place` is the least one above `bound` at which ME has a message among all, if there is one. Some place is."""
+
+    def is_own(u: Term) -> Term:
+        return and_(within(u, NOW.messages()), f.lt(bound, u), eq(AMONG_ALL.sender(u), ME))
+
+    return forall([u], implies(is_own(u), and_(is_own(place), le(place, u))))
+
+
+def axioms(step: str) -> Iterator[Term]:
+    """What is true when a method of ME is called, or (ELSEWHERE) when another process takes a step."""
+    yield forall([q, d, t, u, k], implies(le(t, u), le(BEHIND(q, d, t, k), BEHIND(q, d, u, k))))
+    yield forall([q, d, u, k], implies(le(u, ZERO), eq(BEHIND(q, d, u, k), ZERO)))
+    yield from (*AMONG_ALL.axioms(), *AMONG_ADDRESSED.axioms(d))
+    if step == "start":
+        return
+    yield from NOW.axioms()
+    if step == "send":
+        yield from NOW.numbers(ME)
+    if step == ELSEWHERE:
+        yield from (*LATER.axioms(), *NOW.compared(le, LATER))
+        yield forall([k], eq(LATER.known(ME, k), NOW.known(ME, k)))
+        yield forall([d], eq(LATER.packets(ME, d), NOW.packets(ME, d)))
+    if step in ("receive", "signal"):
+
+        def goes(d: Term) -> Term:
+            return DEST(SENDER, NUMBER, d) if step == "receive" else eq(d, ME)
+
+        left = THEN.after_send(SENDER) if step == "receive" else THEN.after_packets(SENDER, goes)
+        yield from (*THEN.axioms(), *left.compared(le, NOW), left.stamps(SENDER, goes), f.not_(TAKEN(SENDER, PLACE)))
+        yield from THEN.numbers(SENDER) if step == "receive" else ()

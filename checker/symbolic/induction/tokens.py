@@ -1,0 +1,86 @@
+"""Tokens: a process may send only while it has the token, and signals hand the token on.
+
+If there is at most one token, no message is sent while it travels, and only its holder sends. So what the token
+carries can describe all messages of the system.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from ..lifting import terms as f
+from ..lifting import values as v
+from ..lifting.algorithm import ME, STATE
+from ..lifting.protocol import Handler, Move, Protocol
+from ..lifting.solver import valid
+from ..lifting.terms import BOOL, Symbol, Term, and_, exists, implies, not_, or_
+from . import clocks
+from .conditions import SYSTEM
+from .guesses import Fact
+from .meanings import slots
+from .moments import ELSEWHERE, LATER, NOW, THEN
+
+SINGLE = Symbol("at most one token", (), BOOL)
+
+
+class Token(NamedTuple):
+    """ME has the token if its state satisfies `held`, which `text` puts into words. Signals of the `kinds` carry it."""
+
+    held: Term
+    text: str
+    kinds: frozenset[int]
+
+    @property
+    def fact(self) -> Fact:
+        """That there is at most one token."""
+        return Fact(SYSTEM, SINGLE(), f"there is at most one token: in a signal, or at a process where {self.text}")
+
+    def is_conserved(self, handler: Handler, move: Move) -> Term:
+        """That at most one process starts with the token, or that a move leaves no more tokens than it finds."""
+        kept = _after(self.held, move)
+        if handler.name == "start":
+            other = f.fresh(f.PROCESS)
+            return implies(and_(kept, f.substitute(kept, {ME: other})), f.eq(other, ME))
+        signals = (one.branch._replace(item=None) for one in move.transmissions if one.kind in self.kinds)
+        left = [v.Branch((), kept, None), *signals]
+        found = f.TRUE if handler.kind in self.kinds else self.held
+        return and_(not_(v.several(left)), implies(or_(*(exists(b.bound, b.test) for b in left)), found))
+
+    def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
+        """What follows at a step if there is at most one token; `kind` is that of the signal that ME takes."""
+        if step == ELSEWHERE:
+            yield from (implies(self.held, same) for same in NOW.same_messages(LATER))
+        if kind in self.kinds:
+            yield from (not_(self.held), *THEN.same_messages(NOW))
+
+
+def _after(test: Term, move: Move) -> Term:
+    return f.expand(test, {cell.symbol: cell.value for cell in move.cells})
+
+
+def token_of(protocol: Protocol) -> Token | None:
+    """A test of the state that every send passes, that at most one process passes at first, and that signals set."""
+    start, enabled = protocol.handler("start"), protocol.handler("send").enabled
+    for held, text in _tests(protocol, enabled):
+        if valid(implies(enabled, held)):
+            kinds = frozenset(
+                handler.kind
+                for handler in protocol.handlers
+                if handler.kind is not None
+                and not all(valid(implies(and_(move.guard, _after(held, move)), held)) for move in handler.moves)
+            )
+            token, distinct = Token(held, text, kinds), and_(*clocks.axioms("start", "broadcast"))
+            if kinds and valid(implies(distinct, token.is_conserved(start, start.moves[0]))):
+                return token
+    return None
+
+
+def _tests(protocol: Protocol, enabled: Term) -> Iterator[tuple[Term, str]]:
+    for slot in slots(protocol.state, STATE, STATE):
+        if slot.symbol in enabled.symbols and not slot.symbol.takes:
+            if slot.symbol.sort == BOOL:
+                yield from ((slot.value, f"{slot.text} is true"), (not_(slot.value), f"{slot.text} is false"))
+            for part in f.conjuncts(enabled):
+                if part.symbols - {f.RANK} == {slot.symbol} and part.free.keys() <= {ME}:
+                    yield part, f"{slot.text} allows a send"

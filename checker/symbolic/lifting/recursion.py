@@ -1,0 +1,187 @@
+"""One call of a recursive function: the form of its result, its turns, and where the method keeps its arguments."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from types import FunctionType
+
+from precede.models import Signal
+
+from . import shapes
+from . import terms as t
+from . import values as v
+from .protocol import FIXED, Move
+from .solver import valid
+from .terms import BOOL, INT, Symbol, Term
+from .values import Branch, Many, Outside, Row, Value
+from .variables import symbols_in
+
+PREFIX = "recursion"
+FORM = "return the changed arguments and a tuple of signals, with those of the inner call last; or write a `while` loop"
+AS_THEY_ARE = "store the results of the recursive function as they are, and transmit all its signals"
+
+
+@dataclass(eq=False)
+class Recursion:
+    """One outermost call. `carried` has the shapes of the arguments that change, by their positions.
+
+    Its result is a record of the class `kind`; `sources` has for each part the argument that it continues, or else the
+    class of the sequence of signals. The items of `turns` are the changed arguments and the signals of one turn.
+    """
+
+    function: FunctionType
+    args: list[Value]
+    name: str
+    carried: dict[int, shapes.Shape] = field(default_factory=dict)
+    kind: type = tuple
+    sources: list[int | type] = field(default_factory=list)
+    generates: bool = False
+    turns: list[Branch] = field(default_factory=list)
+
+    @property
+    def shape(self) -> shapes.Fields:
+        """The shape of the arguments that change."""
+        return shapes.Fields(tuple, tuple(self.carried.values()))
+
+    def note(self, args: list[Value]) -> None:
+        """Widen `carried` by the arguments of an inner call."""
+        for i, (outer, inner) in enumerate(zip(self.args, args, strict=True)):
+            if i in self.carried or outer != inner:
+                known = self.carried.get(i) or shapes.shape_of(outer, FIXED)
+                self.carried[i] = shapes.join(known, shapes.shape_of(inner, FIXED))
+
+    def has_result(self, way: Term) -> Term:
+        """That the generator gives a result with the number `way`."""
+        return Symbol(f"{self.name} result", (INT,), BOOL)(way)
+
+    def has_signal(self, way: Term, place: Term) -> Term:
+        """That this result has a signal at a place."""
+        return Symbol(f"{self.name} result's signals", (INT, INT), BOOL)(way, place)
+
+    def values(self, way: Term) -> Row:
+        """The arguments that change, as this result has them."""
+        return Row(tuple, shapes.generic(self.shape, f"{self.name} result", (way,)).items)
+
+    def cells(self, values: Value, name: str = "argument", *at: Term) -> dict[Symbol, Term]:
+        """The functions of the arguments that change, or of the results, defined by these values."""
+        return {x.symbol: x.value for x in shapes.cells(self.shape, values, f"{self.name} {name}", _refuse, at)}
+
+    def results(self, args: list[Value]) -> Branch:
+        """Any results of a call. Their signals are items that no operation accepts, and that remember the arguments."""
+        way, place = t.fresh(INT) if self.generates else t.ZERO, t.fresh(INT)
+        signals = Branch(
+            (place,), self.has_signal(way, place), Row(object, (self, way, *(args[i] for i in self.carried)))
+        )
+        values = dict(zip(self.carried, self.values(way).items, strict=True))
+        parts = (values[x] if isinstance(x, int) else Many(x, (signals,)) for x in self.sources)
+        return Branch((way,), self.has_result(way), Row(self.kind, tuple(parts)))
+
+
+def _refuse(condition: Term, text: str) -> None:
+    if not valid(condition):
+        raise Outside(f"around a recursive call it is not evident that {text}", "pass numbers, vectors and matrices")
+
+
+def results_in(*values: Value) -> set[Symbol]:
+    """The functions in these values that stand for the results of a recursive call."""
+    return {
+        s for s in symbols_in(v.pair(*values)) if s.name.startswith(PREFIX) and s.name.split()[2].startswith("result")
+    }
+
+
+class Use:
+    """An alternative (`bound`, `guard`) with the signals of one call among its packets, which it makes if `called`."""
+
+    def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
+        found = list(v.branches(packets))
+        own, *more = (b for b in found if v.is_a(b.item, object))
+        self.recursion: Recursion = own.item.items[0]
+        self.way, self.args = own.item.items[1], v.pair(*own.item.items[2:])
+        has = self.recursion.has_signal(self.way, own.bound[-1]) if own.bound else None
+        self.called = t.and_(*(x for x in t.conjuncts(own.test) if x is not has))
+        self.guard = t.and_(*(x for x in t.conjuncts(guard) if x is not self.recursion.has_result(self.way)))
+        self.bound = tuple(x for x in bound if x is not self.way)
+        self.packets = Many(tuple, tuple(b for b in found if b is not own))
+        is_whole = len(own.bound) == 1 and has in t.conjuncts(own.test) and own.bound[0] not in self.called.free
+        if more or not is_whole or results_in(self.called, self.guard, self.args):
+            raise Outside("the step depends on the results of a recursive function in another way", AS_THEY_ARE)
+        self.unchanged = self.recursion.cells(self.args, "result", t.variable("axis0", INT))
+
+    def skipped(self, value: Value) -> Value:
+        """The value if the call takes no turn."""
+        reads = (read for term in v.terms_of(value) for read in t.applications(term, self.unchanged))
+        if any(read.args[0] is not self.way for read in reads):
+            raise Outside("several results of a recursive function are combined", AS_THEY_ARE)
+        return v.mapped(value, lambda term: t.expand(term, self.unchanged))
+
+
+def has_call(packets: Value) -> bool:
+    """Whether the signals of a recursive call are among the packets."""
+    return any(v.is_a(b.item, object) for b in v.branches(packets))
+
+
+def are_equal(a: Value, b: Value) -> bool:
+    """Whether two values are equal in every state."""
+    try:
+        return valid(v.equal(a, b))
+    except Outside:
+        return False
+
+
+def sources_of(recursion: Recursion, results: list[Branch], given: dict[int, Value]) -> list[int | type]:
+    """A guess at what the parts of a result are, from the results that need no inner call. `turn_of` checks it."""
+    for result in (b.item for b in results if isinstance(b.item, Row)):
+        found: list[int | type] = []
+        for part in result.items:
+            if v.is_a(part, tuple, list) and all(v.is_a(b.item, Signal) for b in v.branches(part)):
+                found.append(part.kind)
+            else:
+                found += [i for i, x in given.items() if i not in found and symbols_in(x) & symbols_in(part)][:1]
+        if len(found) == len(result.items) == len(given) + 1 and given.keys() <= set(found):
+            recursion.kind = result.kind
+            return found
+    raise Outside("the result of this recursive function is not understood", FORM)
+
+
+def turn_of(recursion: Recursion, result: Branch) -> Branch:
+    """The part of a result that comes before the inner call. Raises Outside if something comes after that call."""
+    bound, test, item, _ = result
+    wrong = Outside("this recursive function changes the result of its inner call, or its results differ in form", FORM)
+    if not isinstance(item, Row) or (item.kind, len(item.items)) != (recursion.kind, len(recursion.sources)):
+        raise wrong
+    parts = dict(zip(recursion.sources, item.items, strict=True))
+    values = v.pair(*(parts.pop(i) for i in recursion.carried))
+    ((kind, signals),) = parts.items()
+    if not v.is_a(signals, kind) or shapes.join(recursion.shape, shapes.shape_of(values, FIXED)) != recursion.shape:
+        raise wrong
+    if has_call(signals):
+        use = Use(bound, test, signals)
+        if not are_equal(values, v.merge(use.called, recursion.values(use.way), use.skipped(values))):
+            raise wrong
+        bound, test, values, signals = use.bound, use.guard, use.skipped(values), use.packets
+    if results_in(test, values, signals) or not all(v.is_a(b.item, Signal) for b in v.branches(signals)):
+        raise wrong
+    return Branch(bound, test, v.pair(values, replace(signals, kind=tuple)))
+
+
+def stored_in(use: Use, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, Symbol] | None:
+    """For each function of the arguments, the function of the state that gets the result; None unless that is all."""
+    homes: dict[Symbol, Symbol] = {}
+    for argument, result in zip(use.recursion.cells(use.args), use.unchanged, strict=True):
+        readers = [s for s, value in after.items() if result in value.symbols]
+        if len(readers) != 1 or readers[0][1:] != argument[1:] or readers[0] in homes.values():
+            return None
+        homes[argument], value = readers[0], after[readers[0]]
+        if not valid(t.eq(value, t.ite(use.called, result(use.way, *argument.axes), use.skipped(value)))):
+            return None
+    return None if results_in(use.packets, move.delivered) else homes
+
+
+def taken_from(use: Use, move: Move, state: set[Symbol]) -> dict[Symbol, Symbol]:
+    """For each function of the arguments, the function of the state that it is. The move must not read that again."""
+    given = use.recursion.cells(use.args)
+    homes = {s: x.data for s, x in given.items() if x.data in state and x.args == s.axes}
+    read = symbols_in(v.pair(use.guard, move.state, use.packets, move.delivered))
+    if use.called is not t.TRUE or len(set(homes.values()) - read) != len(given):
+        raise Outside("the method changes both the arguments and the results of a recursive function", AS_THEY_ARE)
+    return homes

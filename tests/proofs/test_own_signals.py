@@ -1,0 +1,159 @@
+"""`prove` for models whose signals carry information: extra messages and tokens."""
+
+import pytest
+
+import provable_signals as signals
+from precede import prove
+from precede.checker.question import ask
+from precede.checker.symbolic.induction import theorem
+from precede.checker.symbolic.induction.conditions import SYSTEM
+from precede.checker.symbolic.induction.guesses import Fact
+from precede.checker.symbolic.lifting import repetitions, terms
+from precede.checker.symbolic.lifting.prompt import lift_prompt
+from precede.checker.symbolic.lifting.values import Outside
+from precede.models import Signal, Step
+from precede.models.sa import SA
+from precede.models.serialised_multicast import SerialisedMulticast
+
+sweep = pytest.mark.sweep
+
+
+def answer(words, sends=2):
+    model, *options = words.split()
+    named = dict(option.split("=", 1) for option in options if "=" in option)
+    readings = [option for option in options if "=" not in option]
+    return prove(getattr(signals, model, model), sends=sends, seeds=1, reading=readings, **named)
+
+
+def test_a_token_that_numbers_the_broadcasts_is_proved():
+    found = answer("Floor")
+    assert found.proved and "there is at most one token: in a signal, or at a process where has_floor is true" in found
+    assert {"about": "signal", "text": "signal is the count of all messages sent before it"} in found.invariant
+
+
+@sweep
+@pytest.mark.parametrize("words", [
+    "sa", "sa-mixed", "sa SA-2b SA-3a", "sa SA-4d dests=unicast", "sa SA-7b SA-11c SA-13b",
+    "sa SA-4b SA-11b SA-11singleb SA-11ownb set=K=2 channel=fifo", "AtLeisure", "AllAtOnce", "Recursive",
+    "serialised-multicast", "serialised-multicast channel=fifo-delivery", "Ledger",
+])  # fmt: skip
+def test_these_are_proved_without_help(words):
+    found = answer(words)
+    assert found.proved, found
+
+
+@sweep
+@pytest.mark.parametrize(
+    "words", ["sa SA-1b", "sa SA-1c", "sa SA-6b", "sa SA-6c", "sa SA-6d", "sa SA-9b", "serialised-multicast KS-26a"]
+)
+def test_the_wrong_readings_are_violated(words):
+    assert answer(words).verdict == "violated"
+
+
+class Forgetting(SA):
+    def replaced(self, i, M, j):
+        after, extra = super().replaced(i, M, j)
+        return after, extra._replace(control=tuple(x if a == i else x % 1000 for a, x in enumerate(extra.control, 1)))
+
+
+class Tiring(SA):
+    def signal(self, state, signal):
+        return None if state.DELIV[signal.sender - 1] == 1000 else super().signal(state, signal)
+
+
+class Barren(SA):
+    def cleared(self, i, M, moment):
+        victims = self.victims(i, M) if moment == "delivery" else []
+        if not victims and len(M) < 50:
+            yield M, ()
+        for j in victims:
+            after, extra = self.replaced(i, M, j)
+            yield from ((last, (extra, *more)) for last, more in self.cleared(i, after, moment))
+
+
+class Clinging(SerialisedMulticast):
+    def internal(self, state):
+        for step in super().internal(state):
+            yield step._replace(state=state) if len(state.SR) == 50 else step
+
+
+class Forging(signals.Floor):
+    def send(self, state, message):
+        return [
+            step._replace(
+                packets=(*step.packets, *(Signal(state.me, d, 1001) for d in message.dests if state.heard == 1000))
+            )
+            for step in super().send(state, message)
+        ]
+
+
+class Wrapping(signals.Ledger):
+    def signal(self, state, signal):
+        return Step((state[0], tuple(x % 256 for x in signal.control), state[2]))
+
+
+@sweep
+@pytest.mark.parametrize(("model", "proved", "named"), [
+    (Forgetting, [], "lost at the recursion after a step"), (Tiring, ["CausalOrder"], "the oldest packet in transit"),
+    (Barren, [], "the function gives a result"), (Clinging, [], "at most one token"), (Forging, [], "lost at send"),
+    (Wrapping, [], "lost at signal"),
+])  # fmt: skip
+def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, proved, named):
+    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    found = prove(model, sends=2, seeds=1)
+    assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
+
+
+RECURSION = """
+from precede.models import Signal
+from provable_signals import Flushing, put
+
+class Mine(Flushing):
+    def flushed(self, state):
+        got, signals = self.down(state.me, state.got)
+        return {}
+
+    def down(self, me, got):
+        if got[me - 1] < 9:
+            return got, ()
+        last, more = self.down(me, put(got, me, got[me - 1] - 1))
+        first = Signal(me, 1, ("flush", got))
+        return {}
+"""
+STORED, PASSED = "state._replace(got=got), signals", "last, (first, *more)"
+
+
+@pytest.mark.parametrize(("outer", "inner"), [
+    (STORED, PASSED), (STORED, "last, (first,)"), (STORED, "got, (first, *more)"), (STORED, "last, (*more, *more)"),
+    (STORED, "put(last, me, 0), (first, *more)"), (STORED, "last, (Signal(me, 1, ('flush', last)), *more)"),
+    ("state, signals", PASSED), ("state._replace(got=got), ()", PASSED),
+    ("state._replace(got=put(got, 1, 0)), signals", PASSED), (f"{STORED} if len(got) < 50 else ()", PASSED),
+    ("state._replace(got=got), tuple(x for x in signals if x.to < 50)", PASSED),
+    ("state._replace(got=got if len(signals) < 50 else state.got), signals", PASSED),
+])  # fmt: skip
+def test_a_recursion_lifts_only_if_it_is_a_row_of_turns(tmp_path, outer, inner):
+    (tmp_path / "mine.py").write_text(RECURSION.format(outer, inner))
+    model = ask(f"{tmp_path / 'mine.py'}:Mine").calls.model
+    if (outer, inner) == (STORED, PASSED):
+        assert lift_prompt(model, "multicast").handler(repetitions.AFTERWARDS).moves
+    else:
+        with pytest.raises(Outside, match=r"recursi|attribute to"):
+            lift_prompt(model, "multicast")
+
+
+@sweep
+def test_a_fault_in_the_turns_is_caught_by_the_comparison(monkeypatch):
+    monkeypatch.setattr(repetitions, "stored_in", lambda *args, old=repetitions.stored_in: _without_turns(old, *args))
+    assert "differ from Python" in answer("sa")
+
+
+def _without_turns(stored_in, use, *rest):
+    use.recursion.turns = []
+    return stored_in(use, *rest)
+
+
+@sweep
+def test_a_false_invariant_is_caught_by_the_second_check(monkeypatch):
+    false = Fact(SYSTEM, terms.FALSE, "")
+    monkeypatch.setattr(theorem._Attempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
+    assert "false in a run" in answer("Floor").stopped
