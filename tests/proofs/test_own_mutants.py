@@ -22,12 +22,14 @@ from precede.checker.symbolic.induction.network_conditions import NetworkConditi
 from precede.checker.symbolic.induction.theorem import prove_model
 from precede.checker.symbolic.lifting import terms
 from precede.checker.symbolic.lifting.algorithm import lift
+from precede.checker.symbolic.lifting.differences import with_rebuilt_values
 from precede.checker.symbolic.lifting.protocol import lift_protocol
 from precede.checker.symbolic.lifting.solver import decide
 from precede.checker.symbolic.lifting.values import Outside
 from precede.models.catalog import CATALOG
 
 MODELS = ["bss", "rst", "ks-broadcast", "kimkim", "ses", "psync", "prs", "oracle", "ks-hardware", "ks", "jang"]
+MODELS += ["bss-groups"]
 JUDGED = ["CausalOrder", "NoNeedlessDelay"]
 OTHER = {"i": "j", "j": "i", "k": "j", "d": "j", "m": "state.j"}
 NEAR = {ast.Lt: "<=", ast.LtE: "<", ast.Gt: ">=", ast.GtE: ">", ast.Eq: ">=", ast.NotEq: "<"}
@@ -92,7 +94,9 @@ def invariant_of(name):
 @pytest.mark.parametrize("name", MODELS)
 def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
     facts, counts = invariant_of(name), Counter()
-    attempts = {"ks": None, "jang": None, "ks-hardware": 3, "prs": 3}.get(name, 2)  # enough for the unchanged model
+    attempts = {"ks": None, "jang": None, "ks-hardware": 3, "prs": 3, "bss-groups": None}.get(
+        name, 2
+    )  # enough for the unchanged model
     monkeypatch.setattr(search, "ATTEMPTS", search.ATTEMPTS[:attempts])
     assert is_proved(ask(name), facts)
     for number, (change, source) in enumerate(mutants(source_of(name))):
@@ -110,16 +114,19 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
 @pytest.mark.sweep
 @pytest.mark.parametrize(("name", "options"), [
     ("synchronous", {"reading": "KS-27b", "channel": "unordered"}), ("cykas", {}), ("mattern-fuenfrocken", {}),
-    ("centralised", {}),
+    ("centralised", {}), ("ks-sequence", {}), ("ks-lookahead", {}), ("ks-differences", {}), ("differential-clocks", {}),
 ])  # fmt: skip
 def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp_path):
     """Z3 gets each condition with the facts that the original's proof used there."""
-    found = prove(name, sends=2, seeds=1, **options).result
+    judged = {"property": ["CausalOrder", "Delivery"]} if name.startswith(("ks", "differential")) else {}
+    found = prove(name, sends=2, seeds=1, **options, **judged).result
     assert found.verdict == "proved"
     facts, bounds, counts = found.invariant, found.question.bounds, Counter()
 
     def is_proved(model, wanted):
-        conditions = NetworkConditions(lift_protocol(model, bounds.dests), bounds)
+        protocol = lift_protocol(model, bounds.dests)
+        _, protocol = with_rebuilt_values(model, protocol, bounds.dests, bounds.channel) or (model, protocol)
+        conditions = NetworkConditions(protocol, bounds)
         goals = [goal for each in dict.fromkeys(["CausalOrder", wanted]) for goal in conditions.goals[each]]
         return all(
             any(follows(conditions, one, some) for some in uses.get((one.step, one.text), [facts]))
@@ -135,7 +142,12 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
         ending = re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", source)
         try:  # `check` would not return from a mutant whose loop never ends
             result = check(
-                written(tmp_path, f"{number}e", ending, name), sends=3, engine="states", max_states=20_000, **options
+                written(tmp_path, f"{number}e", ending, name),
+                sends=3,
+                engine="states",
+                max_states=20_000,
+                **options,
+                **judged,
             )
             for wanted in [each for each, one in result.properties.items() if one.verdict == "violated"][:1]:
                 readings = [options["reading"]] if options else []
@@ -156,7 +168,7 @@ def follows(conditions, condition, facts):
 
 @cache
 def is_contradictory(formula):
-    answers = (decide([formula], terms.FALSE, work=w, seed=s).follows for s, w in enumerate(search.ATTEMPTS[:3]))
+    answers = (decide([formula], terms.FALSE, work=w, seed=s).follows for s, w in enumerate(search.ATTEMPTS))
     return next((answer for answer in answers if answer is not None), False)
 
 
