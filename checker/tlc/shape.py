@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field, fields, is_dataclass
+from enum import Enum
 from typing import Any
 
 from precede.models import Message
@@ -24,6 +25,8 @@ def value_of(value: Any) -> Value:
     """A value of a model as TLA+ has it: named tuples are records, None is "none"."""
     if value is None:
         return "none"
+    if isinstance(value, Enum) and not isinstance(value, int | str):
+        return value.name
     if isinstance(value, frozenset):
         return frozenset(map(value_of, value))
     if isinstance(value, tuple):

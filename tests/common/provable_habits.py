@@ -1,6 +1,8 @@
 """Vector and matrix algorithms in further habits of writing Python, and with further ideas."""
 
-from precede.models import Model, Packet, Step
+from enum import Enum
+
+from precede.models import Model, Packet, Signal, Step
 from provable_counters import Broadcasts, copies
 
 
@@ -133,3 +135,36 @@ class SinceLastSend(Broadcasts):
         (V, changed), (i, t, _) = state, packet.message
         if t == V[i - 1] + 1 and all(x <= V[k - 1] for k, x in packet.control):
             return Step(((*V[: i - 1], t, *V[i:]), changed | {i}), (), (packet.message,))
+
+
+class Modes(Model):
+    """A sender waits for the acknowledgement of each message."""
+
+    direct, load = False, "unicast"
+    IDLE, WAITING = "idle", "waiting"
+
+    def start(self, me, n):
+        return self.IDLE
+
+    def send(self, mode, m):
+        if mode == self.IDLE:
+            return Step(self.WAITING, (Packet(m.sender, min(m.dests), m, None),))
+
+    def receive(self, mode, packet):
+        return Step(mode, (Signal(packet.to, packet.sender, "ack"),), (packet.message,))
+
+    def signal(self, mode, signal):
+        match mode, signal.control:
+            case self.WAITING, "ack":
+                return Step(self.IDLE)
+
+
+class Mode(Enum):
+    IDLE, WAITING = 0, 1
+
+
+class Enumerated(Modes):
+    IDLE, WAITING = Mode
+
+    def send(self, mode, m):
+        return None if mode is Mode.WAITING else super().send(mode, m)

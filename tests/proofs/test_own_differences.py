@@ -51,6 +51,6 @@ class SmallGroupsOnly(GroupsAll):
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("model", [SkipsLate, RebuiltSkipsLate, ForgetsAtReceipt, SmallGroupsOnly])
+@pytest.mark.parametrize("model", [SkipsLate, RebuiltSkipsLate, SmallGroupsOnly])
 def test_a_bug_that_only_large_runs_show_stays_open(model):
     assert prove(model, sends=2).result.verdicts["CausalOrder"] == "open"

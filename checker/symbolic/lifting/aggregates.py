@@ -86,7 +86,7 @@ class Aggregates(Operators):
         items = self.items(iterable)
         keys = items if key is None else self.each(items, lambda item: self.call(key, [item], {}))
         found, in_order = tuple(v.branches(items)), reverse is None and begins_with_variables(list(v.branches(keys)))
-        ascending = (key is None and reverse is None) or (in_order and begins_with_variables(found))
+        ascending = not found or (key is None and reverse is None) or (in_order and begins_with_variables(found))
         return Many(list, found, ascending=ascending, by_variables=in_order)
 
     def _extreme(self, op: str, /, *args: Value, default: Value = MISSING, key: Value = None) -> Value:
@@ -98,7 +98,8 @@ class Aggregates(Operators):
             return reduce(partial(self._better, op, key), map(self.present, items.items))
         if default is MISSING:
             self.need(v.truth(items), f"{op} has at least one item")
-        if key is None and all(_is_integer(b.item) for b in v.branches(items)):
+        is_process = v.has_processes(items) and v.truth(items) is not t.FALSE
+        if key is None and not is_process and all(_is_integer(b.item) for b in v.branches(items)):
             best = _best_number(op, list(v.branches(items)))
         elif v.truth(items) is t.FALSE and default is not MISSING:
             return default

@@ -20,6 +20,7 @@ from .scopes import Closure, Definition, Method, Scope, Spread, assigned, lifted
 from .sequences import flattened
 from .shapes import field_names
 from .terms import Term
+from .texts import is_plain_enum
 from .values import Many, Outside, Row, Value
 
 MOST_NODES = 200_000
@@ -236,7 +237,9 @@ class Expressions(Library):
     def attribute(self, owner: Value, name: str) -> Value:
         """owner.name."""
         _require_unmangled(name)
-        if isinstance(owner, str) and name == "format":
+        if is_plain_enum(owner) and name in owner.__members__:
+            return lifted(owner[name])
+        if type(owner) is str and name == "format":
             return Method(name, owner)
         if isinstance(owner, Row) and name in field_names(owner.kind):
             return owner.items[field_names(owner.kind).index(name)]

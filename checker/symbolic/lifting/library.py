@@ -204,7 +204,7 @@ class Library(Aggregates):
     def _isinstance(self, value: Value, classes: Value, /) -> Term:
         kinds = classes.items if isinstance(classes, Row) else (classes,)
         if all(type(kind) is type for kind in kinds):
-            if value is None or isinstance(value, str):
+            if value is None or type(value) is str:
                 return t.constant(isinstance(value, kinds))
             if isinstance(value, v.Maybe):
                 return t.ite(value.test, self._isinstance(value.value, classes), self._isinstance(None, classes))

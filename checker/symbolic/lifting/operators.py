@@ -16,6 +16,7 @@ from .sequences import begins_with_variables, last_item, leaves
 from .shapes import without_repeats
 from .solver import valid
 from .terms import Term
+from .texts import Member
 from .values import SETS, Branch, Many, Outside, Row, Transient, Value
 
 ARITHMETIC = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "div", ast.Mod: "mod"}
@@ -309,9 +310,9 @@ class Operators:
         if op in (ast.Gt, ast.GtE):
             return self.compared(ast.Lt if op is ast.Gt else ast.LtE, b, a)
         if op is ast.In:
-            return t.constant(a in b) if isinstance(a, str) and isinstance(b, str) else v.contains(self.members(b), a)
-        if op is ast.Is and a is not None and b is not None:
-            raise Outside("`is` compares with something other than None", "write ==")
+            return t.constant(a in b) if type(a) is type(b) is str else v.contains(self.members(b), a)
+        if op is ast.Is and not any(x is None or isinstance(x, Member) for x in (a, b)):
+            raise Outside("`is` compares with something other than None or a member of an Enum", "write ==")
         if op in (ast.Is, ast.Eq):
             return v.equal(a, b)
         a, b = self.present(a), self.present(b)

@@ -17,6 +17,7 @@ from . import values as v
 from .rewriting import simplified
 from .shapes import field_names
 from .terms import Term
+from .texts import Member, is_plain_enum
 from .values import Many, Outside, Row, Transient, Value
 
 Definition = ast.FunctionDef | ast.Lambda
@@ -184,6 +185,8 @@ def lifted(value: Any) -> Value:
         return t.constant(value)
     if value is None or kind is str or isinstance(value, Model | ModuleType):
         return value
+    if is_plain_enum(kind):
+        return Member(value)
     if kind in (tuple, list):
         return Row(kind, tuple(map(lifted, value)))
     if is_record(kind):

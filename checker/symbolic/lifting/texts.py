@@ -4,9 +4,40 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from enum import Enum
 
 from . import terms as t
 from .terms import Term
+
+
+class Member(str):
+    """A member of an Enum as a word. It equals that member, and no text."""
+
+    member: Enum
+
+    def __new__(cls, member: Enum) -> Member:
+        """The word for a member."""
+        word = super().__new__(cls, member.name)
+        word.member = member
+        return word
+
+    def __eq__(self, other: object) -> bool:
+        return self.member is (other.member if isinstance(other, Member) else other)
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+    def __hash__(self) -> int:
+        return hash(self.member)
+
+    def __repr__(self) -> str:
+        return f"{type(self.member).__name__}.{self.member.name}"
+
+
+def is_plain_enum(kind: object) -> bool:
+    """Whether this is an Enum whose members are only names: not also numbers or texts, and without operators."""
+    operators = {"__eq__", "__ne__", "__bool__", "__len__", "__contains__"}
+    return isinstance(kind, type) and kind.__bases__ == (Enum,) and operators.isdisjoint(vars(kind))
 
 
 @dataclass(frozen=True)
