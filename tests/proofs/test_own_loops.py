@@ -66,7 +66,9 @@ def test_formulas_that_stop_after_one_turn_differ_from_python():
 
 
 @sweep
-@pytest.mark.parametrize("model", [*FORMS, Draining, loops.Window, "isolated-buffers"])
+@pytest.mark.parametrize(
+    "model", [*FORMS, Draining, loops.Window, loops.Chained, "isolated-buffers", "hybrid-buffering"]
+)
 def test_every_form_is_proved(model):
     found = prove(model, sends=2)
     assert found.proved and "Delivery" in found.properties, found

@@ -25,6 +25,7 @@ from .network_conditions import NetworkConditions
 WAS_SENT = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
 ALWAYS = Atom(f.TRUE, "{k} is not {d}", 0)
 """No restriction; `clauses` leaves these words out."""
+NOT_PREVIOUS = "is neither 0 nor the number of an earlier message to {d}"
 LATER, FOREIGN = {t: u, d: e}, {k: q, t: u, d: e}
 
 
@@ -111,11 +112,24 @@ def _stages(one: Mention) -> Iterator[Atom]:
     yield from (one.having(x, f"with {{d}} in {name}") for x, name in one.of_form(BOOL, d))
 
 
+def _is_previous(number: Term) -> Term:
+    return _names_message(number, k, d, f.shifted(t, -1))
+
+
 def _oddities(conditions: NetworkConditions, one: Mention) -> Iterator[Atom]:
     """What is often never true: two numbers for one process, or a number that its counter has not given out."""
     x, y = f.fresh(INT), f.fresh(INT)
     for has, name in one.of_form(BOOL, d, x):
         yield one.having(and_(has, f.substitute(has, {x: y}), lt(x, y)), f"with two pairs ({{d}}, _) in {name}", [x, y])
+        yield one.having(and_(DEST(k, t, d), not_(exists([x], has))), f"with no pair for a destination {{d}} in {name}")
+        yield one.having(
+            and_(has, not_(_is_previous(x))), f"with a number for {{d}} in {name} that {NOT_PREVIOUS}", [x]
+        )
+    for number, name in one.of_form(INT):
+        yield one.having(not_(_is_previous(number)), f"where {name} {NOT_PREVIOUS}")
+        for counter, text in _counters(conditions, one.key[0]):
+            yield one.having(lt(counter, number), f"with {name} above {text}")
+    yield from (one.having(lt(number, f.ZERO), f"with {name} below 0") for number, name in _open_numbers(one))
     for (number, name), (counter, text) in product(_open_numbers(one), _counters(conditions, one.key[0])):
         yield one.having(le(counter, number), f"with {name} at least {text}")
 
@@ -175,6 +189,7 @@ def _reasons(conditions: NetworkConditions, one: Mention, queues: Sequence[Menti
             reasons.append(one.having(lt(f.substitute(y, {q: p}), x), f"with {name}[q] above {text} for some q", [p]))
     reasons += [_of_earlier(other.atom) for other in queues]
     yield Family((k, t, d), ALWAYS._replace(cost=2), odd, 1)
+    yield Family((k, t, d), one.atom, [Atom(exists([p], DEST(k, t, p)), "{k}.{t} has a destination", 2)], 1)
     for stage in _stages(one):
         first = and_(stage.term, not_(_of_earlier(stage).term))
         yield Family((k, t, d), stage._replace(cost=2), reasons, 2)
@@ -202,6 +217,11 @@ def families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> I
     yield from _orders(mentions)
     text = " is 0 or the number of a message of {k} that {d} has delivered"
     named = [Atom(_names_message(x, k, d, KNOWN(d, k)), name + text, 3) for x, name in _counters(conditions, d, k)]
+    text = " is 0 or the number of a message that {k} has sent to {d}"
+    named += [Atom(_names_message(x, k, d, KNOWN(k, k)), name + text, 3) for x, name in _counters(conditions, k, d)]
+    for one in mentions:
+        for x, name in _open_numbers(one):
+            yield Family((k, t, d), one.having(le(f.ONE, x), f"with {name} at least 1")._replace(cost=2), stages)
     yield Family((k, d), Atom(f.TRUE, "{k} and {d} are any processes", 0), named, 1)
     yield Family((k, t, d), DELIVERED._replace(cost=2), [*stages, *reached], 4)
     queues = [one for one in mentions if one.key[0] is k and one.ahead]
@@ -224,5 +244,11 @@ def families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> I
     follows = and_(pending, SENT.about(FOREIGN).term, le(t, CLOCK(q, u, k)))
     own = [one.about(FOREIGN) for one in queues]
     waits = [HAS_LEFT.about(FOREIGN), *(x for one in own for x in (*_below(one, k), *_unheeded(one, received)))]
+    for one, entry in product(own, (x.about({d: q}) for x in received)):
+        for (number, name), (place, its_name) in product(one.of_form(INT), _open_numbers(entry)):
+            prior = entry.having(lt(place, number), f"with {its_name} below that entry's {name}")
+            both = one.having(prior.term, f"and {prior.text}")
+            in_past = Atom(le(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}", 2)
+            yield Family(list(both.term.free), both, [in_past], 1)
     context = Atom(follows, text + " which knew of it when it sent {q}.{u} to {e}")
     yield Family((k, t, d, q, u, e), context, [*waits, atoms.same(k, e)], 2)

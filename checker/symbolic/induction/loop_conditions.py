@@ -12,14 +12,17 @@ from typing import NamedTuple
 
 from ..lifting import terms as f
 from ..lifting.algorithm import CONTROL, ME, NUMBER, SENDER, STATE
-from ..lifting.protocol import TURN, Handler, Protocol
+from ..lifting.protocol import TURN, Handler, Move, Protocol
+from ..lifting.solver import valid
+from ..lifting.stepwise import OUTER
 from . import network
+from .buffers import collections
 from .clocks import k, symbols_of, t
 from .conditions import SYSTEM, Condition
 from .network import DUE, HELD, THIS, Transition
 
 NONE_DUE = "when the method returns, the buffer has no message that causal order allows to deliver"
-ENDS = "each turn of the loop but the last delivers or transmits a message"
+ENDS = "each turn of the loop but the last delivers or transmits a message, or all shorten one queue"
 
 
 class Demand(NamedTuple):
@@ -47,30 +50,50 @@ def of_all_copies(formula: f.Term) -> f.Term:
     return each if each.symbols.isdisjoint(symbols_of(CONTROL)) else f.TRUE
 
 
-def _drains(handler: Handler | None) -> bool:
-    return handler is not None and handler.name == TURN and any(move.deliveries for move in handler.moves)
+def given_by_call(loop: Handler) -> list[f.Term]:
+    """The variables of the call, such as the sender of its packet, that decide whether the loop goes on."""
+    return [x for x, name in OUTER.items() if any(name in move.guard.free for move in loop.moves)]
+
+
+def drains(handler: Handler | None) -> bool:
+    """Whether this is a loop that delivers from the whole buffer; `rest` has the conditions of other loops."""
+    if handler is None or handler.name != TURN:
+        return False
+    return any(move.deliveries for move in handler.moves) and not given_by_call(handler)
 
 
 def delivers_by_loops(protocol: Protocol) -> bool:
     """Whether loops, and no steps of `internal`, take messages out of the buffer."""
-    return any(map(_drains, protocol.handlers)) and not any(x.deliveries for x in protocol.handler("internal").moves)
+    return any(map(drains, protocol.handlers)) and not any(x.deliveries for x in protocol.handler("internal").moves)
 
 
 def nothing_due_stays(steps: Iterable[Transition]) -> Iterator[Demand]:
     """That between calls no process holds a message that is due."""
-    for step in (step for step in steps if not _drains(step.move.then)):
+    for step in (step for step in steps if not drains(step.move.then)):
         if step.delivers:
             alone = f.forall([k, t], f.implies(network.held(k, t, ME), f.same((k, t), THIS[:2])))
             yield Demand(step.handler, [step.case], alone, NONE_DUE)
-        elif _drains(step.handler):
+        elif drains(step.handler):
             yield Demand(step.handler, [step.case, DUE, HELD], f.FALSE, NONE_DUE, has_copy=True)
         elif step.handler.name == "receive":
             yield Demand(step.handler, [step.case, DUE], f.FALSE, NONE_DUE, has_copy=True)
 
 
+def moves_message(move: Move) -> f.Term:
+    """Whether the move delivers a message or transmits a copy."""
+    return f.or_(network.delivers_any(move), *(f.exists(*x.branch[:2]) for x in move.transmissions if x.kind is None))
+
+
 def loops_end(protocol: Protocol) -> Iterator[Demand]:
-    """That no loop runs for ever: finitely many copies exist, and each is transmitted and delivered once."""
+    """That no loop runs for ever: each copy is transmitted and delivered once, and sets and queues are finite."""
     for loop in protocol.loops:
-        for move in (move for move in loop.moves if move.then):
-            copies = (f.exists(*x.branch[:2]) for x in move.transmissions if x.kind is None)
-            yield Demand(loop, [move.guard], f.or_(network.delivers_any(move), *copies), ENDS)
+        turns = [move for move in loop.moves if move.then]
+        if not any(all(_shrinks(loop, move, path) for move in turns) for path, _ in collections(protocol.state)):
+            yield from (Demand(loop, [move.guard], moves_message(move), ENDS) for move in turns)
+
+
+def _shrinks(loop: Handler, move: Move, path: str) -> bool:
+    cell = next(cell for cell in move.cells if cell.symbol.name == path)
+    axes, old, new = cell.symbol.axes, cell.symbol(*cell.symbol.axes), cell.value
+    fewer = f.and_(f.forall(axes, f.implies(new, old)), f.exists(axes, f.and_(old, f.not_(new))))
+    return fewer is not f.FALSE and valid(f.implies(f.and_(move.guard, *(x.formula for x in loop.choices)), fewer))

@@ -95,11 +95,12 @@ def called(protocol: Protocol, handler: Handler) -> tuple[Term, ...]:
     """What is true whenever the method is called."""
     heads = tuple(choice.formula for choice in handler.choices)
     if handler.kind is not None:
-        return (*heads, signals(protocol, handler.kind)[0](*_taken(protocol, handler.kind)))
+        return (*heads, signals(protocol, handler.kind)[0](*taken_signal(protocol, handler.kind)))
     return (*heads, IN_TRANSIT, *[eq(FROM, BY(*THIS))] * protocol.relays) if handler.name == "receive" else heads
 
 
-def _taken(protocol: Protocol, kind: int) -> tuple[Term, ...]:
+def taken_signal(protocol: Protocol, kind: int) -> tuple[Term, ...]:
+    """The sender, the receiver and the numbers of the signal that ME takes."""
     sends = (x for handler in protocol.handlers for move in handler.moves for x in move.transmissions if x.kind == kind)
     return FROM, ME, *(cell.symbol() for cell in next(sends).cells if not cell.symbol.takes)
 
@@ -148,7 +149,7 @@ class Transition:
         key = symbols[0].axes
         one, several = (symbol(*key) for symbol in symbols)
         if (self.handler.name, self.handler.kind) == (SIGNAL, kind):
-            taken = f.same(key, _taken(protocol, kind))
+            taken = f.same(key, taken_signal(protocol, kind))
             one, several = and_(one, implies(taken, several)), and_(several, implies(taken, MORE))
         new = transmitted(self.move, kind, key)
         comes = or_(*(exists(b.bound, b.test) for b in new))

@@ -14,7 +14,7 @@ from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 from ..lifting.protocol import FROM, SIGNAL, Handler, Move, Protocol
 from ..lifting.stepwise import STAY
 from ..lifting.terms import Term, and_, exists, forall, implies, not_, or_
-from . import clocks, loop_conditions, network
+from . import clocks, loop_conditions, network, rest
 from .buffers import originals
 from .clocks import CLOCK, d, k, t
 from .conditions import NO_LONGER, SO_LONG, SYSTEM, Condition, Theory, mentions
@@ -47,6 +47,10 @@ class NetworkConditions(Theory):
         self.drains = loop_conditions.delivers_by_loops(protocol)
         emptied = loop_conditions.nothing_due_stays(self.steps) if self.drains else ()
         loops = [self._in(*one) for one in (*emptied, *loop_conditions.loops_end(protocol))]
+        waiting = [loop for loop in protocol.loops if not loop_conditions.drains(loop)]
+        loops += [self._at(*one) for loop in waiting for one in rest.stays_quiet(loop, self.steps)]
+        self.quiet = [forall([ME], self.final(rest.is_quiet(loop))) for loop in waiting]
+        """What is true between calls, by the conditions `loops`."""
         self.goals = {
             "CausalOrder": [*self._obligations(), *self._safety(), *basics], "Integrity": [],
             "Delivery": [*self._progress(), *loops], "NoNeedlessDelay": [*self._readiness(), *loops],
@@ -116,7 +120,7 @@ class NetworkConditions(Theory):
         takes = or_(*(exists(move.bound, and_(move.guard, network.delivers_this(move))) for move in internal.moves))
         yield self._in(receive, [network.DUE], receive.enabled, NO_LONGER, has_copy=True)
         if not self.drains:
-            yield self._in(internal, [network.DUE, HELD], takes, NO_LONGER, has_copy=True)
+            yield self._in(internal, [network.DUE, HELD, *self.quiet], takes, NO_LONGER, has_copy=True)
 
     def _progress(self) -> Iterator[Condition]:
         """Delivery in fair runs with finitely many sends.
@@ -124,22 +128,28 @@ class NetworkConditions(Theory):
         From some time on no copy is transmitted, received or delivered any more. Suppose that a copy is left, and take
         one whose past is delivered everywhere. If it is in transit, it stays ready and so is received. Otherwise a
         signal is in transit or its holder can take an internal step. But signals die out, and each internal step
-        transmits or delivers a copy. With relays, any copy in transit will do, provided that none ever waits.
+        transmits or delivers a copy, or is the last one. With relays, any copy in transit will do, provided that none
+        ever waits. On unordered channels the signals of a model with loops may wait; then one must be ready.
         """
         receive, internal = self.protocol.handler("receive"), self.protocol.handler("internal")
         takers = [handler for handler in self.protocol.handlers if handler.name == SIGNAL]
         waits = not self.prompt or any(step.delivers and step.handler is not receive for step in self.steps)
         queued, moves = self.keeps_order, f.FALSE
+        may_wait = self.protocol.is_stepwise and not queued
         if waits:
             kinds = [network.signals(self.protocol, kind)[0] for kind in range(len(takers)) if _die_out(takers)]
             moves = or_(internal.enabled, *(exists(one.axes, one(*one.axes)) for one in kinds))
+            if may_wait and kinds:
+                ready = (exists([ME], self.final(rest.takes_signal(self.protocol, one))) for one in takers)
+                moves = or_(internal.enabled, *ready)
             if self.protocol.relays:
                 moves = or_(moves, exists([k, t, d], and_(LEFT(k, t, d), not_(ARRIVED(k, t, d)))))
-            for move in internal.moves:
-                copies = (exists(*x.branch[:2]) for x in move.transmissions if x.kind is None)
-                goal, given = or_(network.delivers_any(move), *copies), [move.guard, *_addressed(move)]
+            if timer := self.protocol.is_stepwise and rest.has_timer(self.protocol):
+                yield from (self._at(*one) for one in rest.timer_stops(self.protocol, self.steps))
+            for move in () if timer else internal.moves:
+                goal, given = loop_conditions.moves_message(move), [move.guard, *_addressed(move)]
                 yield self._in(internal, given, goal, "each internal step transmits or delivers a message")
-        for handler in takers if waits or queued else ():
+        for handler in takers if (waits or queued) and not may_wait else ():
             yield self._in(handler, [], handler.enabled, "a signal never waits")
         if self.protocol.relays or (queued and (not self.prompt or (waits and takers))):
             yield self._in(receive, [], receive.enabled, "a copy never waits in its channel")
@@ -147,9 +157,11 @@ class NetworkConditions(Theory):
         text = "a message whose predecessors are delivered "
         yield self._in(receive, [first, network.DUE], receive.enabled, text + "is received", has_copy=True)
         if not self.drains:
-            yield self._in(internal, [first, network.DUE, HELD], moves, text + "leaves the receiver's buffer", True)
+            yield self._in(
+                internal, [first, network.DUE, HELD, *self.quiet], moves, text + "leaves the receiver's buffer", True
+            )
         unsent = [f.substitute(first, {SENDER: ME}), network.sent(ME, NUMBER, TO), not_(LEFT(ME, NUMBER, TO))]
-        yield self._in(internal, unsent, moves, text + "is transmitted")
+        yield self._in(internal, [*unsent, *self.quiet], moves, text + "is transmitted")
 
     def _keeping(self, fact: Fact) -> Iterator[Condition]:
         formula = f.expand(fact.formula, self.originals)

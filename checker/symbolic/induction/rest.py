@@ -1,0 +1,99 @@
+"""For Delivery: that a system with loops comes to rest after its last send, and what is true of it then.
+
+Between calls, a loop that waits for something could not take a turn: each step that may end the wait runs the loop. And
+an internal step that moves no message, such as a timer's, is not possible again until the process handles a message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from ..lifting import terms as f
+from ..lifting.algorithm import ME
+from ..lifting.protocol import FROM, SIGNAL, Handler, Protocol
+from ..lifting.stepwise import OUTER
+from ..lifting.terms import Term, and_, exists, forall, implies, not_, or_
+from . import network
+from .loop_conditions import given_by_call, moves_message
+from .network import Transition
+
+QUIET = "when the method returns, the loop of line {} could not take another turn"
+ONCE = "an internal step that moves no message is not possible again until a message moves"
+
+
+class Kept(NamedTuple):
+    """When the step is taken, what is `assumed` implies the `goal`."""
+
+    step: Transition
+    assumed: list[Term]
+    goal: Term
+    text: str
+
+
+def _heads(handler: Handler, formula: Term) -> tuple[list[Term], Term]:
+    """The variables for heads of queues on which the formula depends, and what pins them down."""
+    names, pinned = list[Term](), f.TRUE
+    for choice in reversed(handler.choices):
+        if any(x in formula.free or x in pinned.free for x in choice.names):
+            names, pinned = [*choice.names, *names], and_(choice.formula, pinned)
+    return names, pinned
+
+
+def _known(handler: Handler, formula: Term) -> Term:
+    """The formula as a hypothesis, which also says that the heads exist."""
+    names, pinned = _heads(handler, formula)
+    return exists(names, and_(pinned, formula))
+
+
+def _after(step: Transition, handler: Handler, formula: Term) -> Term:
+    """The formula as a goal, about the state after the step."""
+    names, pinned = _heads(handler, formula)
+    return f.expand(forall(names, implies(pinned, formula)), {cell.symbol: cell.value for cell in step.move.cells})
+
+
+def _quiet(loop: Handler, unless: Iterable[Term] | None = None) -> Term:
+    """That the loop would end at once, whatever a call gives to it; `unless` the call gives these values."""
+    names = {OUTER[x]: f.fresh(x.sort) for x in given_by_call(loop)}
+    goes_on = or_(*(exists([x for x in m.bound if x not in names], m.guard) for m in loop.moves if m.then))
+    is_running = f.FALSE if unless is None else f.same(list(names.values()), list(unless))
+    return forall(list(names.values()), implies(f.substitute(goes_on, names), is_running))
+
+
+def is_quiet(loop: Handler) -> Term:
+    """That the loop could not take a turn at ME."""
+    return _known(loop, _quiet(loop))
+
+
+def stays_quiet(loop: Handler, steps: Iterable[Transition]) -> Iterator[Kept]:
+    """The induction which shows `is_quiet` between calls."""
+    for step in steps:
+        own = [OUTER[x] if step.handler is loop else x for x in given_by_call(loop)]
+        before, after = (_quiet(loop, own if one is loop else None) for one in (step.handler, step.move.then))
+        assumed = [] if step.handler.name == "start" else [_known(loop, before)]
+        yield Kept(step, assumed, _after(step, loop, after), QUIET.format(loop.place[1]))
+
+
+def has_timer(protocol: Protocol) -> bool:
+    """Whether `internal` has a step that never transmits or delivers a message."""
+    return any(moves_message(move) is f.FALSE for move in protocol.handler("internal").moves)
+
+
+def timer_stops(protocol: Protocol, steps: Iterable[Transition]) -> Iterator[Kept]:
+    """That each process takes at most one internal step after the last message has moved."""
+    internal = protocol.handler("internal")
+    for step in steps:
+        if not step.delivers and step.handler.name not in ("start", "send", "receive"):
+            before = [] if step.handler is internal else [_known(internal, not_(internal.enabled))]
+            goal = _after(step, internal, not_(internal.enabled))
+            yield Kept(step, [not_(moves_message(step.move)), *before], goal, ONCE)
+
+
+def takes_signal(protocol: Protocol, handler: Handler) -> Term:
+    """That a signal is in transit which ME takes by this handler; false if that depends on its vectors or sets."""
+    assert handler.kind is not None
+    key = network.taken_signal(protocol, handler.kind)
+    numbers = {x.data: f.fresh(x.sort) for x in key[2:]}
+    is_taken = and_(network.signals(protocol, handler.kind)[0](*key), not_(_known(handler, not_(handler.enabled))))
+    found = exists([FROM, *numbers.values()], f.expand(is_taken, numbers))
+    return f.FALSE if any(s.name.startswith(SIGNAL) for s in found.symbols) or found.free.keys() - {ME} else found
