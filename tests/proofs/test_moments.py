@@ -96,5 +96,7 @@ def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
             oldest = min(waiting, key=lambda one: sum(after.left[one.number][THEN[0]].values()))
             offered = world_at(after, end, oldest.packet.to, oldest)
             assert offered.value(f.and_(moments.EARLIER_DELIVERED, moments.EARLIER_TAKEN))
+        place = f.fresh(f.INT)
+        assert all(other.value(f.exists([place], moments.first_own_above(f.constant(x), place))) for x in range(-1, 4))
         seen.add(handler.name)
     assert seen >= {"send", "receive", "signal"}

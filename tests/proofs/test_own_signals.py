@@ -13,6 +13,7 @@ from precede.checker.symbolic.lifting.prompt import lift_prompt
 from precede.checker.symbolic.lifting.values import Outside
 from precede.models import Signal, Step
 from precede.models.sa import SA
+from precede.models.serialised_broadcast import SerialisedBroadcast
 from precede.models.serialised_multicast import SerialisedMulticast
 
 sweep = pytest.mark.sweep
@@ -36,6 +37,7 @@ def test_a_token_that_numbers_the_broadcasts_is_proved():
     "sa", "sa-mixed", "sa SA-2b SA-3a", "sa SA-4d dests=unicast", "sa SA-7b SA-11c SA-13b",
     "sa SA-4b SA-11b SA-11singleb SA-11ownb set=K=2 channel=fifo", "AtLeisure", "AllAtOnce", "Recursive",
     "serialised-multicast", "serialised-multicast channel=fifo-delivery", "Ledger",
+    "sa set=K=100", "Looping", "serialised-broadcast", "Tickets",
 ])  # fmt: skip
 def test_these_are_proved_without_help(words):
     found = answer(words)
@@ -44,7 +46,17 @@ def test_these_are_proved_without_help(words):
 
 @sweep
 @pytest.mark.parametrize(
-    "words", ["sa SA-1b", "sa SA-1c", "sa SA-6b", "sa SA-6c", "sa SA-6d", "sa SA-9b", "serialised-multicast KS-26a"]
+    "words",
+    [
+        "sa SA-1b",
+        "sa SA-1c",
+        "sa SA-6b",
+        "sa SA-6c",
+        "sa SA-6d",
+        "sa SA-9b",
+        "serialised-multicast KS-26a",
+        "serialised-broadcast KS-25ownx",
+    ],
 )
 def test_the_wrong_readings_are_violated(words):
     assert answer(words).verdict == "violated"
@@ -77,6 +89,20 @@ class Clinging(SerialisedMulticast):
             yield step._replace(state=state) if len(state.SR) == 50 else step
 
 
+class Skipping(SerialisedBroadcast):
+    def with_own(self, state, packet):
+        if packet.control.t == 1000:
+            packet = packet._replace(control=packet.control._replace(last=(0, 0)))
+        return super().with_own(state, packet)
+
+
+class Hoarding(SerialisedBroadcast):
+    def with_own(self, state, packet):
+        if packet.control.t == 1000:
+            return Step(state)
+        return super().with_own(state, packet)
+
+
 class Forging(signals.Floor):
     def send(self, state, message):
         return [
@@ -96,7 +122,7 @@ class Wrapping(signals.Ledger):
 @pytest.mark.parametrize(("model", "proved", "named"), [
     (Forgetting, [], "lost at the recursion after a step"), (Tiring, ["CausalOrder"], "the oldest packet in transit"),
     (Barren, [], "the function gives a result"), (Clinging, [], "at most one token"), (Forging, [], "lost at send"),
-    (Wrapping, [], "lost at signal"),
+    (Wrapping, [], "lost at signal"), (Skipping, [], "lost at send"), (Hoarding, ["CausalOrder"], "lost at send"),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, proved, named):
     monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)

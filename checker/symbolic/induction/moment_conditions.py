@@ -181,8 +181,8 @@ class MomentConditions(Theory):
         for handler, move in self.steps:
             effect = self.effect(handler, move)
             if fact.holder == SYSTEM:
-                assert self.token and formula is SINGLE()
-                yield self._at(handler, move, (), self.token.is_conserved(handler, move), text)
+                kept = self.token.is_conserved(handler, move) if self.token and formula is SINGLE() else f.FALSE
+                yield self._at(handler, move, (), kept, text)
             if fact.holder == STATE:
                 yield self._at(handler, move, (), f.expand(formula, effect.after), text)
             for one, then in effect.leaves:

@@ -15,7 +15,7 @@ from . import meanings
 from .clocks import AMOUNT, COUNTERS, LATEST, k, q, t, u, within
 from .guesses import Fact
 from .meanings import Meaning, Slot, slots
-from .moment_conditions import MomentConditions
+from .moment_conditions import TURNS, MomentConditions
 from .moments import AMONG_ADDRESSED, AMONG_ALL, BEHIND, IDLE, KIND, NOW, TAKEN, THEN, Moment
 
 
@@ -26,7 +26,7 @@ class MomentGuesses:
         self, conditions: MomentConditions, worlds: Mapping[str, Sequence[World]], tick: Callable[[str], None]
     ) -> None:
         protocol, token = conditions.protocol, conditions.token
-        self.token, self.worlds, self.tick = token, worlds, tick
+        self.conditions, self.token, self.worlds, self.tick = conditions, token, worlds, tick
         self._true: dict[tuple[str, Term], bool] = {}
         self._slots = [(STATE, slot) for slot in slots(protocol.state, STATE, STATE)]
         self._buffers = [slot for _, slot in self._slots if _names_messages(slot) and slot.present is f.TRUE]
@@ -45,10 +45,19 @@ class MomentGuesses:
             )
 
     def _holds(self, holder: str, formula: Term) -> bool:
+        if holder == SIGNAL and not self.worlds[SIGNAL]:
+            return all(self._holds(STATE, one) for one in self._of_any_signal(formula))
         if (holder, formula) not in self._true:
             self.tick(f"trying guess {len(self._true) + 1} on the samples")
             self._true[holder, formula] = all(world.value(formula) for world in self.worlds[holder])
         return self._true[holder, formula]
+
+    def _of_any_signal(self, formula: Term) -> Iterator[Term]:
+        """No run has a signal. So a guess is tried on those that a state would transmit if no test held them back."""
+        for one in self.conditions.keeping(Fact(SIGNAL, formula, "")):
+            if one.step in (*TURNS, "internal"):
+                chosen = [x for x in one.goal.free if x is not ME]
+                yield forall(chosen, or_(*(eq(x, ME) for x in chosen if x.sort == PROCESS), one.goal))
 
     def strongest(self, lost: Container[Term | None]) -> list[Fact]:
         """The candidates that are true of the samples and not `lost`, without most of those that add nothing."""
@@ -60,7 +69,7 @@ class MomentGuesses:
         def first(cases: Sequence[Meaning], statements: Sequence[Meaning]) -> list[Fact]:
             for case, (term, text, _) in ((case, one) for case in cases for one in statements):
                 formula = forall(slot.symbol.axes, implies(and_(slot.present, case.term), term))
-                if formula not in lost and self._holds(holder, formula):
+                if formula is not f.TRUE and formula not in lost and self._holds(holder, formula):
                     return [Fact(holder, formula, case.text + text, doubtful=not formula.symbols.isdisjoint(COUNTERS))]
             return []
 
@@ -93,7 +102,7 @@ def _of_entries(slot: Slot) -> Iterator[list[Meaning]]:
         own = and_(within(number, NOW.sent(ME)), *(eq(a, ME) for a in slot.axes(PROCESS)))
         yield [
             Meaning(not_(x), f"it is never so that {name}"),
-            Meaning(implies(x, own), f"{name} only for a sent {its}"),
+            Meaning(implies(x, own), f"{name} only if that is {its}, which is sent"),
         ]
     elif x.sort == INT:
         before = f.shifted(place, -1)

@@ -6,18 +6,24 @@ The proof shows that the protocol is prompt. So no process gets a copy of its ow
 from __future__ import annotations
 
 import ast
+from contextlib import suppress
 
-from precede.models import Model
+from precede.models import Model, Packet
 
+from . import scopes
 from . import terms as t
 from . import values as v
 from .algorithm import DEST, ME, NUMBER, SENDER
-from .protocol import MethodRun, Protocol, lift_protocol
+from .looping import lift_with_loops
+from .protocol import FROM, Handler, MethodRun, Protocol, lift_protocol
 from .repetitions import RecursiveRun
 from .solver import valid
+from .statements import ONE_TURN, Flow
+from .stepwise import Call, Stepwise
 from .terms import Term
-from .values import Value
+from .values import Outside, Value
 
+ALONE = "when a copy is received, no stored entry is ready beside it"
 _SETTLED = {
     t.eq(SENDER, ME): t.FALSE, t.eq(ME, SENDER): t.FALSE,
     DEST(ME, NUMBER, ME): t.FALSE, DEST(SENDER, NUMBER, ME): t.TRUE,
@@ -29,7 +35,10 @@ class _Prompt(MethodRun):
     """When the code takes this path, where only one path is followed."""
 
     def compared(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
-        return _SETTLED.get(found := super().compared(op, a, b), found)
+        if (found := super().compared(op, a, b)) in (t.eq(FROM, ME), t.eq(ME, FROM)):
+            self.need(t.not_(found), "the signal comes from another process")
+            return t.FALSE
+        return _SETTLED.get(found, found)
 
     def value(self, node: ast.expr) -> Value:
         """A value that has been tested against None loses its None, so that a signal can carry it."""
@@ -42,6 +51,69 @@ class _Whole(_Prompt, RecursiveRun):
     """Each method is one step, but for its recursive calls."""
 
 
+class _Call(_Prompt, Call):
+    """One path through a method, up to its loop."""
+
+
+class _Receipt(_Call):
+    """`receive` puts its packet among the entries of a loop. The first turn delivers it, and is part of the step."""
+
+    _in_first_turn = False
+    _packet: Value = None
+
+    def statement(self, node: ast.stmt) -> Flow:
+        if isinstance(node, ast.While) and self.forks_here() and not node.orelse and not scopes.jumps(node.body):
+            self._in_first_turn = True
+            flow, self._in_first_turn = self._if(self._condition(node.test), node.body, []), False
+            if flow != (t.TRUE, []):
+                raise Outside("the loop returns", "return after it")
+        return super().statement(node)
+
+    def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        self._packet = self._packet or next((x for x in args if v.is_a(x, Packet)), None)
+        return super().call(function, args, keywords)
+
+    def _offers_packet(self, items: Value) -> bool:
+        """Whether the first turn chooses among packets. The proof must then show that it has only the received one."""
+        if not self._in_first_turn or not all(v.is_a(b.item, Packet) for b in v.branches(items)):
+            return False
+        self.need(t.and_(v.truth(items), v.subset(items, v.pair(self._packet))), ALONE)
+        return True
+
+    def head(self, items: Value, alone: bool = False) -> Value:
+        return self._packet if not alone and self._offers_packet(items) else super().head(items, alone)
+
+    def _best_item(self, op: str, items: Value, key: Value) -> Value:
+        if not self._offers_packet(items):
+            return super()._best_item(op, items, key)
+        if key is not None:
+            self.call(key, [self._packet], {})  # it must raise no error
+        return self._packet
+
+
+class _InTurns(Stepwise):
+    def call_class(self, handler: Handler) -> type[Call]:
+        return _Call
+
+
+class _AfterReceipt(Stepwise):
+    def call_class(self, handler: Handler) -> type[Call]:
+        return _Receipt if handler.name == "receive" else _Call
+
+
 def lift_prompt(model: Model, load: str) -> Protocol:
-    """The formulas of a prompt protocol; each turn of a recursion is a step. Raises Outside."""
-    return lift_protocol(model, load, _Whole)
+    """The formulas of a prompt protocol; each turn of a recursion or of a `while` loop is a step. Raises Outside."""
+    try:
+        found = lift_protocol(model, load, _Whole)
+    except Outside:
+        with suppress(Outside):
+            return _with_loops(model, load)
+        raise
+    has_loop = any(one.text == ONE_TURN for handler in found.handlers for one in handler.obligations)
+    return _with_loops(model, load) if has_loop else found
+
+
+def _with_loops(model: Model, load: str) -> Protocol:
+    found = lift_with_loops(model, load, _InTurns)
+    delivers = all(move.deliveries for move in found.handler("receive").moves)
+    return found if delivers else lift_with_loops(model, load, _AfterReceipt)

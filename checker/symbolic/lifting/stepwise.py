@@ -166,7 +166,7 @@ class _Cut:
         carried = call.first
         self.constants = {
             at: x for name, value in call.scope.variables.items() for at, x in parts(value, (name,))
-            if at not in carried
+            if at not in carried and x not in FIXED
         }  # fmt: skip
         for at, part in carried.items():
             is_stored = isinstance(part, Many) and (part.vector or any(map(_is_stored, part.branches)))

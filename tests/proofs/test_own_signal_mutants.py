@@ -1,0 +1,46 @@
+"""Changed models with extra messages or a token: Z3 proves none that `check` refutes. See test_own_mutants.py."""
+
+import re
+from collections import Counter
+
+import pytest
+from test_own_mutants import follows, mutants, source_of, written
+
+from precede import check, prove
+from precede.checker.errors import ModelError
+from precede.checker.question import ask
+from precede.checker.symbolic.induction.moment_conditions import MomentConditions
+from precede.checker.symbolic.lifting.prompt import lift_prompt
+from precede.checker.symbolic.lifting.values import Outside
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize(
+    ("name", "settings"), [("sa", ["K=1"]), ("serialised-multicast", []), ("serialised-broadcast", [])]
+)
+def test_no_mutant_is_proved_that_a_run_refutes(name, settings, tmp_path):
+    found, counts, uses = prove(name, sends=2, seeds=1, set=settings).result, Counter(), {}
+    facts, bounds = found.invariant, found.question.bounds
+    for condition, used in found.uses.items():
+        uses.setdefault((condition.step, condition.text), []).append(used)
+
+    def is_proved(model):
+        conditions = MomentConditions(lift_prompt(ask(model, settings=settings).calls.model, bounds.dests), bounds)
+        goals = [*conditions.goals["CausalOrder"], *conditions.goals["Delivery"]]
+        return all(
+            any(follows(conditions, one, some) for some in (*uses.get((one.step, one.text), ()), facts))
+            for one in [*goals, *(kept for fact in facts for kept in conditions.keeping(fact))]
+        )
+
+    assert found.verdict == "proved" and is_proved(name)
+    for number, (change, source) in enumerate(mutants(source_of(name))):
+        ending = re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", source)
+        try:  # `check` would not return from a mutant whose loop never ends
+            model = written(tmp_path, f"{number}e", ending, name)
+            if check(model, sends=3, engine="states", max_states=20_000, set=settings).verdict == "violated":
+                assert not is_proved(written(tmp_path, number, source, name)), change
+                counts["refuted and not proved"] += 1
+        except (ModelError, Outside) as error:
+            counts[type(error).__name__] += 1
+    print(name, dict(counts))
+    assert counts["refuted and not proved"] > 0
