@@ -128,6 +128,72 @@ class Batches(Walrus):
         return Step(Node(clock, buffer), (), tuple(delivered))
 
 
+class Leftovers(Walrus):
+    """Each pass builds the buffer anew."""
+
+    def receive(self, state, packet):
+        clock, pending, out = state.clock, sorted(state.buffer | {packet}), []
+        progress = True
+        while progress:
+            progress = False
+            rest = []
+            for p in pending:
+                if deliverable(p, clock):
+                    out.append(p.message)
+                    clock = tuple(map(max, clock, p.control))
+                    progress = True
+                else:
+                    rest.append(p)
+            pending = rest
+        return Step(Node(clock, frozenset(pending)), (), tuple(out))
+
+
+class Positions(ForElse):
+    """An entry is deleted by its position."""
+
+    def receive(self, state, packet):
+        clock, pending, out = state.clock, list(state.buffer), []
+        pending.append(packet)
+        while True:
+            for i, p in enumerate(pending):
+                if deliverable(p, clock):
+                    del pending[i]
+                    out.append(p.message)
+                    clock = tuple(map(max, clock, p.control))
+                    break
+            else:
+                return Step(Node(clock, tuple(pending)), (), tuple(out))
+
+
+class Difference(Walrus):
+    """A whole batch leaves the buffer at once."""
+
+    def receive(self, state, packet):
+        clock, pending, out = state.clock, state.buffer | {packet}, []
+        while ready := sorted(p for p in pending if deliverable(p, clock)):
+            for p in ready:
+                out.append(p.message)
+                clock = tuple(map(max, clock, p.control))
+            pending = pending - frozenset(ready)
+        return Step(Node(clock, pending), (), tuple(out))
+
+
+class Popping(Walrus):
+    """The entry is popped from the list of those that are ready."""
+
+    def receive(self, state, packet):
+        clock, pending, out = state.clock, state.buffer | {packet}, []
+        while True:
+            ready = sorted(p for p in pending if deliverable(p, clock))
+            if len(ready) == 0:
+                break
+            p = ready.pop(0)
+            out.append(p.message)
+            pending -= {p}
+            clock = tuple(map(max, clock, p.control))
+        return Step(Node(clock, pending), (), tuple(out))
+
+
 @dataclass(frozen=True)
 class Site:
     me: int

@@ -4,6 +4,7 @@ from itertools import product
 
 import pytest
 
+import provable_loops
 import provable_protocols
 from precede.checker.question import ask
 from precede.checker.symbolic.induction import network
@@ -13,6 +14,7 @@ from precede.checker.symbolic.induction.network_conditions import NetworkConditi
 from precede.checker.symbolic.induction.network_samples import Observed, random_events
 from precede.checker.symbolic.lifting import terms as f
 from precede.checker.symbolic.lifting.algorithm import DEST, NUMBER, SENDER
+from precede.checker.symbolic.lifting.looping import lift_with_loops
 from precede.checker.symbolic.lifting.protocol import lift_protocol
 from precede.models import Signal
 
@@ -48,10 +50,12 @@ def describes(conditions, step, world, after):
     *(pytest.param(model, {}, marks=pytest.mark.sweep)
       for model in ("cykas", "centralised", "mattern-fuenfrocken", provable_protocols.Inbox)),
     pytest.param(provable_protocols.Outbox, {"channel": "fifo"}, marks=pytest.mark.sweep),
+    pytest.param(provable_loops.Window, {}, marks=pytest.mark.sweep),
 ])  # fmt: skip
 def test_each_step_of_a_run_is_a_transition(model, options):
     question = ask(model, sends=5, **options)
-    conditions = NetworkConditions(lift_protocol(question.calls.model, question.bounds.dests), question.bounds)
+    lift = lift_with_loops if model is provable_loops.Window else lift_protocol
+    conditions = NetworkConditions(lift(question.calls.model, question.bounds.dests), question.bounds)
     used = set()
     for seed in range(3):
         observed = Observed(question.calls.loaded, conditions.protocol, question.bounds)

@@ -19,6 +19,7 @@ from precede.models import Step
 
 sweep = pytest.mark.sweep
 FORMS = [loops.Walrus, loops.Progress, loops.ForElse, loops.Helpers, loops.Batches, loops.Matrix]
+REWRITTEN = [loops.Leftovers, loops.Positions, loops.Difference, loops.Popping]
 SAFE = ["CausalOrder", "Integrity"]
 
 
@@ -67,7 +68,7 @@ def test_formulas_that_stop_after_one_turn_differ_from_python():
 
 @sweep
 @pytest.mark.parametrize(
-    "model", [*FORMS, Draining, loops.Window, loops.Chained, "isolated-buffers", "hybrid-buffering"]
+    "model", [*FORMS, *REWRITTEN, Draining, loops.Window, loops.Chained, "isolated-buffers", "hybrid-buffering"]
 )
 def test_every_form_is_proved(model):
     found = prove(model, sends=2)
@@ -88,6 +89,9 @@ def test_every_form_is_proved(model):
     ("Progress", "sorted(buffer)", "buffer", "changes what it iterates over"),
     ("Progress", "if deliverable", "if progress or deliverable", "progress depends on the order"),
     ("Progress", "progress = False", "progress = False; buffer.discard(packet)", "in this loop and around it"),
+    ("Leftovers", "if deliverable", "if not rest and deliverable", "in this loop and around it"),
+    ("Difference", "out.append", "assert p in pending; out.append", "in this loop and around it"),
+    ("Positions", "if deliverable", "if i < 99 and deliverable", "by their positions"),
     ("Helpers", "(packet.message, *more)", "(*more, packet.message)", "another order"),
 ])  # fmt: skip
 def test_a_loop_that_is_not_the_sum_of_its_turns_is_refused(tmp_path, name, old, new, message):
@@ -111,3 +115,12 @@ def test_a_bug_that_no_run_shows_leaves_the_theorem_open(tmp_path, monkeypatch, 
     monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
     found = prove(changed(tmp_path, name, old, new), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
+
+
+@sweep
+@pytest.mark.parametrize("new", [
+    "break", "continue", "waits = True; break", "waits = True; kept.append(letter); continue",
+    "waits = letter.to > 1 or waits",
+])  # fmt: skip
+def test_a_pass_through_a_queue_gives_what_python_gives(tmp_path, new):
+    assert compared(changed(tmp_path, "Window", "waits = True", new)).calls > 10

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Sequence
 from copy import deepcopy
+from typing import Any
 
 from . import scopes
+from .scopes import Scope
 
 
 def body_with_test(loop: ast.While) -> list[ast.stmt]:
@@ -14,7 +17,7 @@ def body_with_test(loop: ast.While) -> list[ast.stmt]:
     return [ast.copy_location(ast.If(loop.test, [], [ast.copy_location(ast.Break(), loop)]), loop), *loop.body]
 
 
-def normalised(statements: Sequence[ast.stmt]) -> list[ast.stmt]:
+def normalised(statements: Sequence[ast.stmt], scope: Scope) -> list[ast.stmt]:
     """Statements that do the same, with the loops among them rewritten."""
     found: list[ast.stmt] = []
     for node in statements:
@@ -24,7 +27,9 @@ def normalised(statements: Sequence[ast.stmt]) -> list[ast.stmt]:
         continues = any(isinstance(n, ast.Continue) for n in scopes.own_nodes(node.body))
         if found and isinstance(found[-1], ast.Assign) and _alike(found[-1], node.body[-1]) and not continues:
             node = ast.copy_location(ast.While(_always(node), [found.pop(), *body_with_test(node)[:-1]], []), node)
-        found += _returning_after(node)
+        found += _returning_after(
+            ast.copy_location(ast.While(node.test, _removing_at_once(node.body, scope), []), node)
+        )
     return found
 
 
@@ -54,3 +59,74 @@ def _returning_after(loop: ast.While) -> list[ast.stmt]:
     if is_plain and _alike(loop.test, _always(loop)) and [type(node) for node in exits] == [ast.Return]:
         return [other, *exits]
     return [loop]
+
+
+def _removing_at_once(body: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
+    """The body of a loop, in which an inner `for` takes each entry out of the buffer in the turn that handles it."""
+    for i, node in enumerate(body):
+        if isinstance(node, ast.For):
+            before, after = (ast.unparse(body[j]) if 0 <= j < len(body) else "" for j in (i - 1, i + 1))
+            if other := _by_position(deepcopy(node), scope):
+                return [*body[:i], other, *body[i + 1 :]]
+            if other := _by_keeping(before, deepcopy(node), after, scope):
+                return [*body[: i - 1], other, *body[i + 2 :]]
+            if others := _by_difference(deepcopy(node), after, scope):
+                return [*body[:i], *others, *body[i + 2 :]]
+    return body
+
+
+def _parsed(text: str, near: ast.stmt) -> Any:
+    found = ast.parse(text).body[0]
+    for node in ast.walk(found):
+        ast.copy_location(node, near)
+    return found
+
+
+def _uses(name: str, scope: Scope) -> int:
+    return scopes.mentioned(scopes.definition_of(scope.function)).count(name)
+
+
+def _by_position(loop: ast.For, scope: Scope) -> ast.For | None:
+    """`for i, p in enumerate(buffer): if ...: del buffer[i]; break`, with `buffer.remove(p)`."""
+    match loop:
+        case ast.For(
+            ast.Tuple([ast.Name(i), ast.Name(p) as target]),
+            ast.Call(ast.Name("enumerate"), [ast.Name(buffer) as items], []),
+            [ast.If(_, [*_, ast.Break()] as taken)],
+        ) if _uses(i, scope) == 2 and scopes.mentioned(*loop.body).count(buffer) == 1:  # fmt: skip
+            is_plain = p not in scopes.assigned(loop.body) and not scopes.jumps(taken[:-1])
+            for place, node in enumerate(taken if is_plain else ()):
+                if ast.unparse(node) in (f"del {buffer}[{i}]", f"{buffer}.pop({i})"):
+                    loop.target, loop.iter, taken[place] = target, items, _parsed(f"{buffer}.remove({p})", node)
+                    return loop
+    return None
+
+
+def _by_keeping(before: str, loop: ast.For, after: str, scope: Scope) -> ast.For | None:
+    """`rest = []; for p in buffer: if ...: ... else: rest.append(p)`, and then `buffer = rest`."""
+    rest = before.removesuffix(" = []")
+    match loop:
+        case ast.For(ast.Name(p), ast.Name(buffer), [ast.If(_, yes, no)], []) if after == f"{buffer} = {rest}":
+            is_plain = rest != before and _uses(rest, scope) == 3 and _ignores(loop, [buffer], scope)
+            for taken, kept in ((yes, no), (no, yes)) if is_plain else ():
+                if list(map(ast.unparse, kept)) == [f"{rest}.append({p})"]:
+                    taken.insert(0, _parsed(f"{buffer}.remove({p})", loop))
+                    kept[0], loop.iter = _parsed("pass", loop), _parsed(f"{buffer}[:]", loop).value
+                    return loop
+    return None
+
+
+def _by_difference(loop: ast.For, after: str, scope: Scope) -> list[ast.stmt]:
+    """`for p in ready: ...`, and then `buffer -= set(ready)`."""
+    match loop:
+        case ast.For(ast.Name(p), ast.Name(ready), _, []):
+            found = re.fullmatch(rf"((\w+) (?:-=|= \2 -) (?:set|frozenset))\({ready}\)", after)
+            if found and len({found[2], ready, p}) == 3 and _ignores(loop, [found[2], ready], scope):
+                loop.body.insert(0, _parsed(f"{found[1]}([{p}])", loop))
+                return [_parsed(f"[*{ready}]", loop), loop]  # an iterator would be used twice, and refused
+    return []
+
+
+def _ignores(loop: ast.For, names: list[str], scope: Scope) -> bool:
+    """Whether the loop runs each turn to its end, and no turn uses these variables."""
+    return not scopes.jumps(loop.body) and {*scopes.mentioned(*loop.body), *scope.captured}.isdisjoint(names)

@@ -59,7 +59,7 @@ class Call(Path):
 
     def block(self, statements: Sequence[ast.stmt]) -> Flow:
         """Run statements one after the other."""
-        return super().block(normalised(statements))
+        return super().block(normalised(statements, self.scope))
 
     def statement(self, node: ast.stmt) -> Flow:
         """Run one statement."""
@@ -201,7 +201,8 @@ class _Cut:
         gone = [*(n for n in changed_by(node) if n not in kept), *(n for n, x in before.items() if type(x) is Once)]
         unknown: dict[Place, Value] = {(n,): Outside(f"{n} is carried from turn to turn", IN_STATE) for n in gone}
         start = {at: recast(self.fields[home], first[at]) for at, home in self.homes.items()}
-        start = self.probes | {at: t.fresh(x.sort) for at, x in numbers.items()} | start | self.lists | flags
+        any_values = {at: t.fresh(x.sort) if isinstance(x, t.Term) else x for at, x in self.probes.items()}
+        start = any_values | start | self.lists | flags
 
         def take(decisions: list[bool]) -> Turn:
             scope.variables, scope.owned = dict(before), dict(owned)

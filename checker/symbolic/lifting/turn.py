@@ -20,7 +20,7 @@ from .loops import changed_by, changed_in_place
 from .paths import Path
 from .scopes import Scope
 from .solver import valid
-from .statements import Flow
+from .statements import GOES_ON, Flow
 from .terms import Term
 from .values import Branch, Many, Outside, Row, Value
 
@@ -84,6 +84,11 @@ class Turn(Path):
             self.each(items, lambda item: self.call(key, [item], {}))  # it must raise no error
         return self._any_of(items)
 
+    def sliced(self, value: Value, start: Term | None, stop: Term | None) -> Value:
+        """value[start:stop]."""
+        is_copy = start is stop is None and v.is_a(value, list, tuple)
+        return value if is_copy else super().sliced(value, start, stop)
+
     def changed(self, value: Value, name: str, args: list[Value]) -> Value:
         """The collection after the statement value.name(*args)."""
         if name != "remove" or len(args) != 1 or not isinstance(value, Many) or value.kind is not list:
@@ -99,6 +104,15 @@ class Turn(Path):
             own = node.test if isinstance(node, ast.If) else node
             if self.scope is scope and self.depth == depth and names.intersection(changed_by(own)):
                 paths.append(self.path)
+        match node:
+            case ast.Assign(
+                [target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [] | [ast.Constant(0)] as at, [])
+            ):
+                items = self.value(owner)
+                if not self.depth and v.is_a(items, list) and _are_entries(items) and not (at and items.ordered):
+                    self._change(owner, self.changed(items, "remove", [entry := self._any_of(items)]), None)
+                    self.assign(target, entry)
+                    return GOES_ON
         if isinstance(node, ast.For) and self.is_certain:
             leaves = any(isinstance(n, ast.Break | ast.Return) for n in scopes.own_nodes(node.body))
             acts = self.scope is self._forking[0] and sum(name in self.lasting for name in changed_by(node)) > 1
