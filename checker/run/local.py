@@ -76,6 +76,7 @@ class Effect(NamedTuple):
 def after_send(local: Local, step: Step, message: Message, takes_own: bool = False) -> Effect:
     """The process after it has sent `message`, numbered as the checker knows it; `takes_own`: its own copy arrives in
     the same step (--self at-send)."""
+    _require_earlier(local, message.sender, step)
     sent = Sent(message, local.past, step.depends_on, local.earlier)
     past = local.past.after_send(message, step.depends_on, local.earlier)
     held = local.held | {sent} if takes_own and message.sender in message.dests else local.held
@@ -84,6 +85,7 @@ def after_send(local: Local, step: Step, message: Message, takes_own: bool = Fal
 
 def after_receive(local: Local, process: int, step: Step, sent: Sent | None) -> Effect:
     """The process after it has taken a packet with the message `sent`, or a signal (None)."""
+    _require_earlier(local, process, step)
     if sent and process in sent.message.dests:
         local = local._replace(held=local.held | {sent})
     return _after(local, process, step, sent, step.depends_on)
@@ -91,9 +93,15 @@ def after_receive(local: Local, process: int, step: Step, sent: Sent | None) -> 
 
 def after_internal(local: Local, process: int, step: Step) -> Effect:
     """The process after a step by itself, which is an event of its own where the order is semantic."""
+    _require_earlier(local, process, step)
     if step.depends_on is not None:
         local = local._replace(past=local.past.after_internal(step.depends_on))
     return _after(local, process, step, None, step.depends_on)
+
+
+def _require_earlier(local: Local, process: int, step: Step) -> None:
+    if step.depends_on and step.depends_on > len(local.past.events):
+        raise ModelError(f"process {process} depends on an event that has not happened there yet")
 
 
 def is_due(sent: Sent, here: Past, process: int) -> bool:

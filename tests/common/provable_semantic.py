@@ -1,4 +1,4 @@
-"""Algorithms for semantic order, written afresh: four forms of barriers, two exact ones, and bugs of long runs."""
+"""Algorithms for semantic order and other weak orders, written afresh; and bugs that only long runs show."""
 
 from dataclasses import dataclass, replace
 from typing import NamedTuple
@@ -139,6 +139,40 @@ class Recent(Transposed):
         return super().receive(state._replace(mark=state.mark + 1), packet)
 
 
+class Log(NamedTuple):
+    clock: tuple
+    facts: frozenset
+
+    def joined(self, other, me, got):
+        ours = {x for x in self.facts if x in other.facts or x[1] > other.clock[x[0] - 1]}
+        both = ours | {(k, t, d) for k, t, d in other.facts if t > self.clock[k - 1]}
+        left = frozenset((k, t, d) for k, t, d in both if d != me or t > got[k - 1])
+        return Log(tuple(map(max, self.clock, other.clock)), left)
+
+
+class Triples(Semantic):
+    """As `gk-ks`, but a log is a vector clock and a set of (sender, number, destination)."""
+
+    def start(self, me, processes):
+        empty = Log((0,) * processes, frozenset())
+        return Tables(0, 0, empty.clock, empty, empty)
+
+    def send(self, state, message):
+        (i, number, dests), (clock, facts) = message, state.total
+        for p in range(state.events + 1):
+            mark, wait = (state.events + 1, state.total) if p > state.mark else (state.mark, state.wait)
+            covered = {(k, t, d) for k, t, d in facts if d in dests and (k == i or t <= wait.clock[k - 1])}
+            total = Log((*clock[: i - 1], number, *clock[i:]), facts - covered | {(i, number, d) for d in dests})
+            yield Step(Tables(state.events + 1, mark, state.got, wait, total), copies(message, (wait, total)), (), p)
+
+    def receive(self, state, packet):
+        (i, j, message, (wait, total)), got = packet, state.got
+        if all(t <= got[k - 1] for k, t, d in wait.facts if d == j):
+            got = (*got[: i - 1], message.number, *got[i:])
+            logs = state.wait.joined(wait, j, got), state.total.joined(total, j, got)
+            yield Step(Tables(state.events + 1, state.mark, got, *logs), (), (message,), 0)
+
+
 class Exact(NamedTuple):
     events: int
     got: object
@@ -192,6 +226,50 @@ class Matrices(Semantic):
             return None
         got = tuple(packet.message.number if k == packet.sender else t for k, t in enumerate(state.got, 1))
         return Step(self.after(state._replace(got=got), packet.message, packet.control), (), (packet.message,), 0)
+
+
+class Rows(Model):
+    """Chains of two with counts: a copy carries its sender's matrix, and the receiver keeps only the sender's row."""
+
+    claims = ("Delivery",)
+
+    def start(self, me, processes):
+        return ((0,) * processes,) * processes
+
+    def counted(self, state, message, row):
+        row = tuple(x + (d in message.dests) for d, x in enumerate(row, 1))
+        return tuple(row if k == message.sender else old for k, old in enumerate(state, 1))
+
+    def send(self, state, message):
+        return Step(self.counted(state, message, state[message.sender - 1]), copies(message, state))
+
+    def receive(self, state, packet):
+        i, j, message, M = packet
+        if all(theirs[j - 1] <= ours[j - 1] for theirs, ours in zip(M, state, strict=True)):
+            return Step(self.counted(state, message, M[i - 1]), delivered=(message,))
+
+
+class Numbered(Model):
+    """Only the order of each channel, by sequence numbers."""
+
+    claims = ("Delivery",)
+
+    def start(self, me, processes):
+        return (0,) * processes, (0,) * processes
+
+    def send(self, state, message):
+        sent = tuple(x + (d in message.dests) for d, x in enumerate(state[0], 1))
+        return Step((sent, state[1]), tuple(Packet(message.sender, d, message, sent[d - 1]) for d in message.dests))
+
+    def receive(self, state, packet):
+        (sent, got), i = state, packet.sender
+        if packet.control == got[i - 1] + 1:
+            return Step((sent, (*got[: i - 1], packet.control, *got[i:])), delivered=(packet.message,))
+
+
+def in_fifo_order(process, past):
+    here = past.delivered_at(process)
+    return all((k, u) in here for k, t in here for q, u in past.to(process) if q == k and u < t)
 
 
 class Forgetting(GK):

@@ -4,9 +4,12 @@ import pytest
 
 import provable_semantic as own
 from precede import prove
-from precede.checker.errors import UsageError
-from precede.checker.symbolic.induction import theorem
+from precede.checker.errors import ModelError, UsageError
+from precede.checker.question import ask
+from precede.checker.symbolic.induction import search, theorem, weak_pasts
+from precede.checker.symbolic.induction.weak_samples import sample_weak
 from precede.checker.symbolic.lifting import terms
+from precede.checker.symbolic.lifting.algorithm import lift
 
 sweep = pytest.mark.sweep
 LEMMA_8 = ["C-KS-L8", "Delivery", "NoNeedlessDelay"]
@@ -34,6 +37,93 @@ def test_chains_of_two_are_proved_without_causal_order():
     assert prove("chains-two").verdict == "violated"
 
 
+def test_an_order_that_the_user_states_is_proved():
+    found = prove(own.Numbered, sends=2, seeds=1, property=[own.in_fifo_order, "Delivery"])
+    assert found.proved and "state[1][k] is the count of messages of k delivered here" in str(found), found
+
+
+@sweep
+@pytest.mark.parametrize(
+    "name", ["Transposed", "Loops", "Sets", "Recent", "Triples", "Dependencies", "Matrices", "Rows"]
+)
+def test_every_form_is_proved(name):
+    found = prove(getattr(own, name), sends=2, property=LEMMA_8 if name == "Rows" else ())
+    assert found.proved, found
+
+
+@sweep
+@pytest.mark.parametrize("words", [
+    *(f"gk GK-{x}" for x in ("1b", "1c", "1d GK-5c", "2b unordered", "2c", "3a unicast", "5b", "5c", "9b", "9c")),
+    *(f"gk GK-7{x} internal_events=1" for x in "abc"), "gk GK-12b unordered", "gk GK-1d GK-2c GK-5c unordered",
+    "gk fifo-delivery", "gk broadcast", "gk chained=1", "chains-two KS-23b", "chains-two KS-23senda unicast",
+    "chains-two KS-23ownb fifo", "chains-two broadcast",
+])  # fmt: skip
+def test_these_readings_are_proved(words):
+    found = theorem.prove_model(question_of(words), seeds=1)
+    assert found.verdict == "proved", found.reasons
+
+
+@sweep
+@pytest.mark.parametrize("words", [
+    *(f"gk GK-{x}" for x in ("3a", "8b", "8c", "8d", "19a", "7d internal_events=1", "1d GK-5c unordered")),
+    "gk unordered", "gk fifo-arrival", "gk-ks strike_all=1", "gk-ks unordered", "chains-two KS-23senda",
+    "chains-two KS-23ownb",
+])  # fmt: skip
+def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch):
+    """The second attempt is not told of the violation, and guesses from the runs before it."""
+    question = question_of(words)
+    found = theorem.prove_model(question, seeds=1)
+    assert found.verdict == "violated" and found.trace
+    monkeypatch.setattr(search, "ATTEMPTS", search.ATTEMPTS[:2])
+    algorithm = lift(question.calls.model)
+    samples = sample_weak(question.calls.loaded, algorithm, question.bounds, lambda text: None)
+    proved, _ = theorem._Attempt(found, (), 1, None, lambda text: None)._induction(algorithm, samples)
+    assert not set(proved) & set(found.violated)
+
+
+def question_of(words):
+    model, *words = words.split()
+    return ask(
+        model, sends=1 if "internal_events=1" in words else 2, properties=LEMMA_8[:2] * (model == "chains-two"),
+        readings=[x for x in words if x[0].isupper()], settings=[x for x in words if "=" in x],
+        dests=next((x for x in words if x.endswith("cast")), None),
+        channel=next((x for x in words if x.startswith(("fifo", "unordered"))), None),
+    )  # fmt: skip
+
+
+class Twice(own.Transposed):
+    def receive(self, state, packet):
+        step = super().receive(state, packet)
+        if step is not None:
+            return [step._replace(state=step.state._replace(mark=mark)) for mark in (0, 1)]
+
+
+class Hasty(own.Transposed):
+    def send(self, state, message):
+        return [x._replace(depends_on=x.depends_on + 9) for x in super().send(state, message)]
+
+
+def test_two_alternatives_for_one_dependency_are_outside_the_subset():
+    assert prove(Twice, sends=1).outside["what"] == "receive gives two alternatives with the same depends_on"
+
+
+def test_a_random_run_reports_a_dependency_on_a_later_event():
+    question = ask(Hasty)
+    with pytest.raises(ModelError, match="depends on an event that has not happened"):
+        sample_weak(question.calls.loaded, lift(Hasty()), question.bounds, lambda text: None)
+
+
+@sweep
+@pytest.mark.parametrize("holder", weak_pasts.VIEWS)
+def test_a_false_invariant_is_caught_by_the_exploration(holder, monkeypatch):
+    k, induction = terms.fresh(terms.PROCESS), theorem._Attempt._induction
+    nothing = terms.forall([k], terms.eq(weak_pasts.VIEWS[holder].awaited.known(k), terms.ZERO))
+    false = [search.Fact(holder, nothing, "no message is awaited")]
+    monkeypatch.setattr(theorem._Attempt, "_induction", lambda *args: (induction(*args)[0], false))
+    found = prove(own.Transposed, sends=2, seeds=1)
+    assert found.verdict == "open" and "false in a run" in found.stopped
+
+
 def test_a_fault_of_the_lifter_is_caught_by_the_comparison(monkeypatch):
     right = terms.arithmetic
     monkeypatch.setattr(terms, "arithmetic", lambda op, a, b: right(op.replace("max", "min"), a, b))
@@ -47,8 +137,8 @@ def test_minimality_is_refused_under_semantic_order():
 
 @sweep
 @pytest.mark.parametrize(("model", "reason"), [
-    (own.Forgetting, "on which it depends"), (own.Overtaking, "and for no others"), (own.Drowsy, "not shown"),
-    (own.Clairvoyant, "not shown"), (own.Wrapping, "not shown"),
+    (own.Forgetting, "on which it depends"), (own.Overtaking, "and for no others"), (own.Drowsy, "awaited"),
+    (own.Clairvoyant, "an earlier event"), (own.Wrapping, "that its sender had delivered"),
 ])  # fmt: skip
 def test_a_bug_that_only_long_runs_show_leaves_the_theorem_open(model, reason, monkeypatch):
     monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)

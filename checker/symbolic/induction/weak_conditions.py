@@ -11,7 +11,7 @@ from ..lifting import terms as f
 from ..lifting.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, Algorithm
 from ..lifting.terms import Term
 from . import weak_pasts as w
-from .clocks import LATEST
+from .clocks import CLOCK, LATEST, TO_ALL
 from .conditions import NO_LONGER, Condition, Theory, mentions
 from .guesses import Fact
 from .weak_pasts import CHOSEN, COPY, DEPENDS, HERE, IN_TURN, Barriers
@@ -120,6 +120,9 @@ class WeakConditions(Theory):
         if symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO}:
             symbols |= {CHOSEN.data, *(view.events(ME).data for view in (HERE, COPY))}
         given = [*(x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols), *assumed]
+        if self.load == "broadcast" and CLOCK in goal.symbols:  # Z3 finds the messages of a nested past by `dest`
+            given += [f.forall(x.axes, f.eq(x(*x.axes), value)) for x, value in TO_ALL.items() if x in symbols]
+            return given, goal, known
         return list(map(self.under_load, given)), self.under_load(goal), list(map(self.under_load, known))
 
 

@@ -45,11 +45,18 @@ class Templates:
             yield CHOSEN, "the copy depends on"
             yield f.shifted(COPY.events(SENDER), 1), "the copy carries or depends on"
 
+    def _depends(self, u: Term, k: Term, t: Term) -> Term:
+        """Event u of the owner sends k.t or depends on it. An event that the slot names must have happened."""
+        happened = le(u, self.view.events(self.owner)) if u.op == "var" else f.TRUE
+        return and_(happened, DEPENDS(self.owner, u, k, t))
+
     def _counts(self) -> Iterator[Meaning]:
         for (word, part), (k, K) in product(self.parts.items(), self.slot.processes.items()):
             yield Meaning(part.known(k), f"the count of {word} messages of {K}")
         for (word, view), (k, K) in product(self.views.items(), self.slot.processes.items()) if self.semantic else ():
             yield Meaning(view.events(k), f"the count of {word} events of {K}")
+        if self.semantic and self.slot.holder == STATE:
+            yield Meaning(f.shifted(HERE.events(ME), 1), "the number of the next event of this process")
 
     def _numbers(self) -> Iterator[Meaning]:
         seen = self.view.past.seen
@@ -88,7 +95,7 @@ class Templates:
                 yield Meaning(and_(le(f.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
         for (t, T), (k, K) in product(slot.axes(INT).items(), slot.axes(PROCESS).items()):
             M, some = f"{K}.{T}", f.fresh(PROCESS)
-            yield from (Meaning(DEPENDS(self.owner, u, k, t), f"{x} {M}") for u, x in self._events() if u is not t)
+            yield from (Meaning(self._depends(u, k, t), f"{x} {M}") for u, x in self._events() if u is not t)
             for d, D in slot.processes.items():
                 yield from self._addressed(k, t, d, M, D) if d is not k else ()
             for term, text, _ in self._addressed(k, t, some, M, "some process") if len(slot.axes(PROCESS)) < 2 else ():
@@ -106,7 +113,7 @@ class Templates:
                 yield Meaning(later, f"{M} is {word}, goes to {D}, and is not awaited")
         for u, text in self._events():
             if u is not t:
-                yield Meaning(and_(DEPENDS(self.owner, u, k, t), DEST(k, t, d)), f"{text} {M}, which goes to {D}")
+                yield Meaning(and_(self._depends(u, k, t), DEST(k, t, d)), f"{text} {M}, which goes to {D}")
 
 
 def _up_to(top: Term, k: Term, d: Term, text: str, word: str = "") -> Iterator[Meaning]:
@@ -115,17 +122,24 @@ def _up_to(top: Term, k: Term, d: Term, text: str, word: str = "") -> Iterator[M
     yield Meaning(AMOUNT(k, top, d), f"the count of {word}messages {text}")
 
 
-def about_barriers(algorithm: Algorithm, barriers: Barriers, slots: Sequence[Slot]) -> Iterator[list[Fact]]:
-    """Candidates that tie barriers to dependencies. In each list a fact implies those after it."""
+def about_dependencies(algorithm: Algorithm, barriers: Barriers, slots: Sequence[Slot]) -> Iterator[list[Fact]]:
+    """Candidates that say on which messages events depend. In each list a fact implies those after it."""
     u, k = f.fresh(INT), f.fresh(PROCESS)
 
     def awaited(holder: str, bound: Sequence[Term], q: Term, test: Term, text: str) -> list[Fact]:
-        top = le(HIGHEST(q, u, k), VIEWS[holder].awaited.known(k))
+        view = VIEWS[holder]
+        if holder == CONTROL and bound and barriers.at_receiver:
+            view = view.after_send(SENDER).after_barrier(IS_BARRIER)
+        top = le(HIGHEST(q, u, k), view.awaited.known(k))
         return [
             Fact(holder, f.forall([*bound, u, k], f.implies(test, claim)), f"{text} only on awaited messages{more}")
             for claim, more in ((top, ""), (f.or_(eq(k, q), top), ", and on messages of its own process"))
         ]
 
+    yield [Fact(CONTROL, eq(CHOSEN, f.ZERO), "the send depends on no event")]
+    if barriers == Barriers():
+        return
+    yield [Fact(CONTROL, IS_BARRIER, "the send is a barrier")]
     yield awaited(CONTROL, (), SENDER, eq(u, CHOSEN), "the send depends")
     for slot in slots:
         if slot.symbol.sort == INT and slot.symbol.takes == (PROCESS,):

@@ -20,6 +20,7 @@ from ..lifting import terms as f
 from ..lifting.algorithm import CONTROL, DEPENDS_ON, ME, STATE, Action, Algorithm
 from ..lifting.evaluation import World
 from ..lifting.terms import Term
+from ..lifting.values import Outside
 from .samples import RUNS, Samples, Walk, counts, differing, world_of
 from .weak_conditions import AWAITED, WAITS, Plan
 from .weak_pasts import Barriers
@@ -178,6 +179,9 @@ class WeakWalk(Walk):
         if not self.algorithm.semantic or action.name == "start" or not self.compares:
             return super()._compare(action, p, steps, **about)
         world, offered = world_of(self.algorithm, self.count, self._local(p), **about), [s.depends_on for s in steps]
+        if len(set(offered)) < len(offered):
+            what = f"{action.name} gives two alternatives with the same depends_on"
+            raise Outside(what, "make each a reading, and prove them one by one").at(action.place)
         for number in {*range(-1, len(self.run.pasts[p].events) + 2), *(x or 0 for x in offered)}:
             if world.value(action.guard, {DEPENDS_ON: number}) != offered.count(number):
                 raise differing(action.name, self.run.states[p]).at(action.place)

@@ -19,8 +19,7 @@ from .guesses import Fact, Guesses
 from .meanings import slots
 from .search import Search
 from .weak_conditions import Plan, WeakConditions
-from .weak_meanings import Templates, about_barriers
-from .weak_pasts import Barriers
+from .weak_meanings import Templates, about_dependencies
 from .weak_samples import WeakSamples
 from .weak_worlds import Points, Worlds
 
@@ -57,7 +56,7 @@ class WeakSearch(Search):
         used, barriers = [one.slot for one in guesses if one.values.any()], self.plan.barriers
         self._ties = [
             [fact for fact in facts if all(world.value(fact.formula) for world in worlds[fact.holder])]
-            for facts in (about_barriers(algorithm, barriers, used) if barriers != Barriers() else ())
+            for facts in (about_dependencies(algorithm, barriers, used) if algorithm.semantic else ())
         ]
         self._explored = Worlds(Points(question.calls, algorithm, self.bounds.processes), barriers)
         conditions = WeakConditions(algorithm, self.bounds, self.plan, list(map(name_of, question.properties)))

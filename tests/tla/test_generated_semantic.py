@@ -1,0 +1,28 @@
+"""The TLA+ module that is generated from a model of semantic order has the model's states."""
+
+import json
+import shutil
+
+import pytest
+
+import provable_semantic
+from precede.checker.cli import run
+
+
+def test_the_folder_has_the_modules_of_semantic_order(tmp_path):
+    assert run(["tlc", "gk", "--write-spec", str(tmp_path)]) == 0
+    assert {"SemanticHistory", "SemanticMulticast"} <= {file.stem for file in tmp_path.iterdir()}
+    assert "SemanticOrder" in (tmp_path / "GKModel.cfg").read_text()
+
+
+@pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
+@pytest.mark.sweep
+@pytest.mark.parametrize(("words", "states"), {
+    "gk": 814, "gk-ks": 814, "gk --set=internal_events=1 --reading=GK-7b --reading=GK-9b --processes=2": 2779,
+    "gk --reading=GK-2c": 814, "Transposed": 814, "Sets": 814, "Triples": 814, "Matrices": 814, "Dependencies": 922,
+}.items())  # fmt: skip
+def test_the_generated_module_has_the_states_of_the_model(capsys, words, states):
+    model = [f"{provable_semantic.__file__}:{words}"] if words.istitle() else words.split()
+    assert run(["tlc", *model, "--generate", "--sends=2", "--json=-"]) == 0
+    sets = json.loads(capsys.readouterr().out)["state_sets"]
+    assert (sets["common"], sets["only_precede"], sets["only_tlc"]) == (states, 0, 0)
