@@ -16,6 +16,7 @@ import pytest
 from precede import check, prove
 from precede.checker.errors import ModelError
 from precede.checker.question import ask
+from precede.checker.seeking.found import seek
 from precede.checker.symbolic.induction import search
 from precede.checker.symbolic.induction.conditions import Conditions
 from precede.checker.symbolic.induction.network_conditions import NetworkConditions
@@ -52,7 +53,7 @@ def slips(node):
             other = (OTHER | {"max": "min", "any": "all", "all": "any"}).get(name)
             return [other] if other else []
         case ast.BinOp(left, ast.Add() | ast.Sub() | ast.BitOr() | ast.BitAnd()):
-            return [text(left)]
+            return [text(left), *[text(node.right)] * isinstance(node.right, ast.Name | ast.SetComp)]
     return []
 
 
@@ -141,15 +142,14 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
         model = written(tmp_path, number, source, name)
         ending = re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", source)
         try:  # `check` would not return from a mutant whose loop never ends
-            result = check(
-                written(tmp_path, f"{number}e", ending, name),
-                sends=3,
-                engine="states",
-                max_states=20_000,
-                **options,
-                **judged,
-            )
-            for wanted in [each for each, one in result.properties.items() if one.verdict == "violated"][:1]:
+            ends = written(tmp_path, f"{number}e", ending, name)
+            if judged:  # these go wrong only when a channel has carried several copies
+                question = ask(ends, sends=10, properties=judged["property"])
+                violated = list(seek(question.calls.loaded, question.bounds, question.properties, runs=40).violations)
+            else:
+                result = check(ends, sends=3, engine="states", max_states=20_000, **options)
+                violated = [each for each, one in result.properties.items() if one.verdict == "violated"]
+            for wanted in violated[:1]:
                 readings = [options["reading"]] if options else []
                 assert not is_proved(ask(model, readings=readings).calls.model, wanted), change
                 counts["refuted and not proved"] += 1
