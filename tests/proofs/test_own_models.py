@@ -42,6 +42,7 @@ def test_vector_clocks_are_proved_with_what_they_mean(prove):
     "rst", "rst --reading=RST-2c", "rst --dests=unicast", "rst --dests=broadcast", "ses", "prs", "kimkim", "psync",
     "ks", "ks-hardware", "ks-broadcast", "jang", "oracle", "Slices", "Transposed", "Loops", "Dicts", "Sets", "Minimum",
     "bss --reading=BSS-5c --channel=fifo-delivery", "bss-groups", "ks-differences", "differential-clocks",
+    "prs --reading=PRS-2b",
 ])  # fmt: skip
 def test_these_are_proved_without_help(prove, model):
     found = prove(*model.split())

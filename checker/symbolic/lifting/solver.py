@@ -17,6 +17,9 @@ from .terms import BOOL, FALSE, TRUE, Binder, Term, not_
 PRELUDE = """(declare-sort Process 0) (declare-sort Group 0)
 (define-fun max ((a Int) (b Int)) Int (ite (<= a b) b a))
 (define-fun min ((a Int) (b Int)) Int (ite (<= a b) a b))"""
+HARD = 1_000_000
+"""A question that so much work leaves open gets a third more, in which Z3 also tries the terms that it takes to be
+irrelevant. That is slower for most questions, and decides some about nested maxima."""
 
 
 class Script:
@@ -94,11 +97,18 @@ def decide(
     if goal is TRUE:
         return Reply(True)
     formulas = (*optional, *given, not_(goal))
+    reply = _reply(formulas, len(optional), deadline, rlimit=work, random_seed=seed)
+    if reply.follows is None and work >= HARD:
+        return _reply(formulas, len(optional), deadline, rlimit=work // 3, random_seed=seed, relevancy=0)
+    return reply
+
+
+def _reply(formulas: tuple[Term, ...], optional: int, deadline: float | None, **settings: int) -> Reply:
     parsed = _parsed(formulas, get_ident())
     solver = z3.SimpleSolver(ctx=parsed.ctx)
-    solver.set(rlimit=work, random_seed=seed)
+    solver.set(**settings)
     for place, formula in enumerate(parsed, len(formulas) - len(parsed)):
-        if 0 <= place < len(optional):
+        if 0 <= place < optional:
             solver.assert_and_track(formula, f"h{place}")
         else:
             solver.add(formula)
