@@ -183,3 +183,25 @@ def test_a_false_invariant_is_caught_by_the_second_check(monkeypatch):
     false = Fact(SYSTEM, terms.FALSE, "")
     monkeypatch.setattr(theorem._Attempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
     assert "false in a run" in answer("Floor").stopped
+
+
+class Beforehand(signals.Recursive):
+    def send(self, state, message):
+        state, extras = self.flushed(state)
+        step = super().send(state, message)
+        return step._replace(packets=(*extras, *step.packets))
+
+
+class Stale(Beforehand):
+    def send(self, state, message):
+        quietest = min(message.dests, key=lambda d: (state.got[d - 1], d))
+        late = Signal(state.me, quietest, ("flush", (0,) * len(state.got)))
+        step = super().send(state, message)
+        return step._replace(packets=(*step.packets, late))
+
+
+@sweep
+def test_a_step_may_not_use_what_it_chose_before_the_recursion():
+    assert lift_prompt(Beforehand(), "multicast").handler(repetitions.BEFOREHAND).moves
+    with pytest.raises(Outside, match="both the arguments and the results"):
+        lift_prompt(Stale(), "multicast")

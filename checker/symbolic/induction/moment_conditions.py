@@ -132,7 +132,7 @@ class MomentConditions(Theory):
                 yield replace(self._in(handler, [], formula, text), place=place)
         for handler, move in self.steps:
             delivers = network.delivers_this(move) if handler.name == "receive" else not_(network.delivers_any(move))
-            yield self._in(handler, [move.guard], delivers, ITS_COPY)
+            yield self._in(handler, [move.guard], and_(delivers, not_(v.several(move.deliveries))), ITS_COPY)
             copies = [one for one in move.transmissions if one.kind is None]
             each = eq(_goes(copies, TO), DEST(ME, NUMBER, TO) if handler.name == "send" else f.FALSE)
             own = (implies(one.branch.test, f.same((one.origin, one.number), (ME, NUMBER))) for one in copies)

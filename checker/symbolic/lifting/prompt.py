@@ -105,8 +105,8 @@ def lift_prompt(model: Model, load: str) -> Protocol:
     """The formulas of a prompt protocol; each turn of a recursion or of a `while` loop is a step. Raises Outside."""
     try:
         found = lift_protocol(model, load, _Whole)
-    except Outside:
-        with suppress(Outside):
+    except Outside as error:
+        with suppress(*() if "`while" in error.what else (Outside,)):  # report the error that says more
             return _with_loops(model, load)
         raise
     has_loop = any(one.text == ONE_TURN for handler in found.handlers for one in handler.obligations)

@@ -177,11 +177,11 @@ def stored_in(use: Use, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, S
     return None if results_in(use.packets, move.delivered) else homes
 
 
-def taken_from(use: Use, move: Move, state: set[Symbol]) -> dict[Symbol, Symbol]:
+def taken_from(use: Use, move: Move, heads: list[Term], state: set[Symbol]) -> dict[Symbol, Symbol]:
     """For each function of the arguments, the function of the state that it is. The move must not read that again."""
     given = use.recursion.cells(use.args)
     homes = {s: x.data for s, x in given.items() if x.data in state and x.args == s.axes}
-    read = symbols_in(v.pair(use.guard, move.state, use.packets, move.delivered))
+    read = symbols_in(v.pair(use.guard, move.state, use.packets, move.delivered, *heads))
     if use.called is not t.TRUE or len(set(homes.values()) - read) != len(given):
         raise Outside("the method changes both the arguments and the results of a recursive function", AS_THEY_ARE)
     return homes

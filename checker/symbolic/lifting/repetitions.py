@@ -16,8 +16,8 @@ from types import FunctionType
 from . import scopes, shapes
 from . import terms as t
 from . import values as v
-from .algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, located, place_of
-from .protocol import FIXED, FROM, SIGNAL, Handler, MethodRun, Move, Protocol
+from .algorithm import CONTROL, DEST, ME, STATE, located, place_of
+from .protocol import FIXED, SIGNAL, Handler, MethodRun, Move, Protocol
 from .queues import Choices
 from .recursion import (
     AS_THEY_ARE,
@@ -159,8 +159,7 @@ class RecursiveRun(MethodRun):
             if results_in(move.guard, move.state, move.packets, move.delivered):
                 raise Outside("the results of a recursive function are used without its signals", AS_THEY_ARE)
         for _, run in parts if self._inner else ():
-            heads = [one.formula for one in run.choices.made.values()] if run.choices else []
-            if results_in(*heads, *(one.formula for one in run.obligations)):
+            if results_in(*_heads(run), *(one.formula for one in run.obligations)):
                 raise Outside("the code after a recursive call may raise an error", AS_THEY_ARE)
         return parts
 
@@ -170,16 +169,17 @@ class RecursiveRun(MethodRun):
         name, homes = AFTERWARDS, stored_in(use, move, after)
         readable = {s for s, value in after.items() if value is s(*s.axes)}
         if homes is None:
-            name, homes = BEFOREHAND, taken_from(use, move, set(after))
+            name, homes = BEFOREHAND, taken_from(use, move, _heads(self), set(after))
             readable = after.keys() - homes.values()
         run = MethodRun(self.load, inner.place)
+        foreign = {x for term in v.terms_of(v.pair(*recursion.args)) for x in term.free} - {ME}
         assert inner.choices and run.choices
 
         def on_state(term: Term) -> Term:
             outer = any(
                 s.name.partition(".")[0] in (STATE, CONTROL, SIGNAL) or s == DEST for s in term.symbols - readable
             )
-            if outer or term.free.keys() & {SENDER, NUMBER, FROM, *move.bound, *self._heads()}:
+            if outer or term.free.keys() & foreign:
                 raise Outside("the recursive function reads a value that is not in the state", "pass it the new state")
             return t.expand(term, {s: home(*home.axes) for s, home in homes.items()})
 
@@ -195,5 +195,6 @@ class RecursiveRun(MethodRun):
             run.choices.made[key] = one._replace(formula=on_state(one.formula), branch=branch)
         return handler, run
 
-    def _heads(self) -> list[Term]:
-        return [x for one in self.choices.made.values() for x in one.names] if self.choices else []
+
+def _heads(run: MethodRun) -> list[Term]:
+    return [one.formula for one in run.choices.made.values()] if run.choices else []
