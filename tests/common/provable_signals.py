@@ -1,5 +1,6 @@
 """Algorithms whose signals carry information: extra messages that hold constraints, and tokens."""
 
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from precede.models import Model, Packet, Signal, Step
@@ -205,3 +206,54 @@ class Ledger(Model):
 
     def signal(self, state, signal):
         return Step((state[0], signal.control, state[2]))
+
+
+@dataclass(frozen=True)
+class Station:
+    me: int
+    token: bool
+    last: tuple
+    done: frozenset
+
+
+class Named(Model):
+    """A copy names the message to its receiver before it. The receiver keeps the set of those it has delivered."""
+
+    direct = False
+
+    def start(self, me, n):
+        return Station(me, me == 1, ((0, 0),) * n, frozenset())
+
+    def send(self, state, message):
+        if state.token:
+            last = tuple((state.me, message.number) if d in message.dests else x for d, x in enumerate(state.last, 1))
+            return Step(
+                replace(state, last=last), tuple(Packet(state.me, d, message, state.last[d - 1]) for d in message.dests)
+            )
+        return None
+
+    def receive(self, state, packet):
+        if packet.control == (0, 0) or packet.control in state.done:
+            return Step(
+                replace(state, done=state.done | {(packet.sender, packet.message.number)}), (), (packet.message,)
+            )
+        return None
+
+    def internal(self, state):
+        if state.token:
+            yield Step(replace(state, token=False), (Signal(state.me, state.me % len(state.last) + 1, state.last),))
+
+    def signal(self, state, signal):
+        return Step(replace(state, token=True, last=signal.control))
+
+
+class Previous(Named):
+    """The receiver keeps only the latest one."""
+
+    def start(self, me, n):
+        return Station(me, me == 1, ((0, 0),) * n, (0, 0))
+
+    def receive(self, state, packet):
+        if packet.control == state.done:
+            return Step(replace(state, done=(packet.sender, packet.message.number)), (), (packet.message,))
+        return None

@@ -156,7 +156,7 @@ REFUSED = {
     "ok = False\nfor k in D: ok = not ok\nreturn ok": "depends on the order",
     "for k in D: return k\nreturn i": "depends on the order",
     "while i in D: i = j\nreturn i": "`while i in D:` is not understood",
-    "return code(n, i, j, V, W, M, D, S)": "nested more than 20 deep",
+    "return code(n, i, j, V, W, M, D, S)": "calls itself 4 times or more",
 }
 
 

@@ -37,7 +37,7 @@ def test_a_token_that_numbers_the_broadcasts_is_proved():
     "sa", "sa-mixed", "sa SA-2b SA-3a", "sa SA-4d dests=unicast", "sa SA-7b SA-11c SA-13b",
     "sa SA-4b SA-11b SA-11singleb SA-11ownb set=K=2 channel=fifo", "AtLeisure", "AllAtOnce", "Recursive",
     "serialised-multicast", "serialised-multicast channel=fifo-delivery", "Ledger",
-    "sa set=K=100", "Looping", "serialised-broadcast", "Tickets",
+    "sa set=K=100", "Looping", "serialised-broadcast", "Tickets", "Named", "Previous",
 ])  # fmt: skip
 def test_these_are_proved_without_help(words):
     found = answer(words)

@@ -9,7 +9,7 @@ from itertools import permutations
 from ..lifting import terms as f
 from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 from ..lifting.evaluation import World
-from ..lifting.protocol import SIGNAL, layout
+from ..lifting.protocol import SIGNAL, Protocol, layout
 from ..lifting.terms import INT, ONE, PROCESS, RANK, ZERO, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
 from . import meanings
 from .clocks import AMOUNT, COUNTERS, LATEST, k, q, t, u, within
@@ -31,7 +31,7 @@ class MomentGuesses:
         self._slots = [(STATE, slot) for slot in slots(protocol.state, STATE, STATE)]
         self._buffers = [slot for _, slot in self._slots if _names_messages(slot) and slot.present is f.TRUE]
         self._slots += [(CONTROL, slot) for slot in slots(protocol.control, CONTROL, CONTROL)]
-        self._others = [token.fact, _IN_ORDER] if token else []
+        self._others = [token.fact, _IN_ORDER, *_of_pairs(protocol)] if token else []
         for loop in (loop for loop in protocol.loops if not loop.choices):
             turns = or_(*(exists(move.bound, move.guard) for move in loop.moves if move.then))
             text = f"between calls, the loop in line {loop.place[1]} has nothing to do"
@@ -70,7 +70,7 @@ class MomentGuesses:
             for case, (term, text, _) in ((case, one) for case in cases for one in statements):
                 formula = forall(slot.symbol.axes, implies(and_(slot.present, case.term), term))
                 if formula is not f.TRUE and formula not in lost and self._holds(holder, formula):
-                    return [Fact(holder, formula, case.text + text, doubtful=not formula.symbols.isdisjoint(COUNTERS))]
+                    return [Fact(holder, formula, case.text + text)]
             return []
 
         if INT in slot.symbol.takes:
@@ -85,7 +85,11 @@ class MomentGuesses:
         if slot.symbol.sort == INT:
             for case in () if exact else parts:
                 yield from first([case], values)
-            for statement in () if any(not fact.doubtful for fact in first([whole], values)) else view.statements():
+            for statement in (
+                ()
+                if any(COUNTERS.isdisjoint(fact.formula.symbols) for fact in first([whole], values))
+                else view.statements()
+            ):
                 yield from first([*wholes, *(case for case in parts if case.text.startswith("unless"))], [statement])
 
 
@@ -95,10 +99,11 @@ def _names_messages(slot: Slot) -> bool:
 
 
 def _of_entries(slot: Slot) -> Iterator[list[Meaning]]:
-    """Templates for a set in which a process keeps its own messages, in groups of which one template is enough."""
+    """Templates for a set of delivered messages, or of own ones, in groups of which one template is enough."""
     ((number, T),), x, name = slot.axes(INT).items(), slot.value, slot.text
     place, its = AMONG_ALL.place(ME, number), f"message {T} of this process"
     if slot.present is f.TRUE:
+        yield list(_of_deliveries(slot, number, T))
         own = and_(within(number, NOW.sent(ME)), *(eq(a, ME) for a in slot.axes(PROCESS)))
         yield [
             Meaning(not_(x), f"it is never so that {name}"),
@@ -117,6 +122,24 @@ def _of_entries(slot: Slot) -> Iterator[list[Meaning]]:
             Meaning(eq(x, DEST(ME, number, a)), f"{name} exactly if {its} goes to {A}")
             for a, A in slot.axes(PROCESS).items()
         ]
+
+
+def _of_deliveries(slot: Slot, number: Term, T: str) -> Iterator[Meaning]:
+    for a, A in slot.axes(PROCESS).items():
+        is_delivered = and_(DEST(a, number, ME), _delivered(a, number))
+        yield Meaning(eq(slot.value, is_delivered), f"{slot.text} exactly if {A}.{T} is delivered here")
+
+
+def _of_pairs(protocol: Protocol) -> Iterator[Fact]:
+    """That two numbers of a state are the sender and the number of the message that it has delivered last."""
+    numbers = [slot for slot in slots(protocol.state, STATE, STATE) if slot.symbol[1:] == ((), INT)]
+    for first, second in permutations(numbers, 2):
+        place = AMONG_ADDRESSED.place(f.numbered(first.value), second.value, ME)
+        none = f.same((first.value, second.value), (ZERO, ZERO))
+        names = or_(none, and_(within(first.value, f.COUNT), within(place, NOW.addressed(ME))))
+        up_to = eq(_delivered(k, t), and_(not_(none), le(AMONG_ADDRESSED.place(k, t, ME), place)))
+        text = f"it has delivered exactly the messages to it up to message {second.text} of {first.text}; 0 is none"
+        yield Fact(STATE, and_(names, forall([k, t], implies(DEST(k, t, ME), up_to))), text)
 
 
 def _delivered(k: Term, t: Term) -> Term:

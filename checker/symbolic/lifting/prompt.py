@@ -23,6 +23,7 @@ from .stepwise import Call, Stepwise
 from .terms import Term
 from .values import Outside, Value
 
+FROM_OTHER = "the signal comes from another process"
 ALONE = "when a copy is received, no stored entry is ready beside it"
 _SETTLED = {
     t.eq(SENDER, ME): t.FALSE, t.eq(ME, SENDER): t.FALSE,
@@ -30,13 +31,16 @@ _SETTLED = {
 }  # fmt: skip
 
 
-class _Prompt(MethodRun):
+class _ToOthers(MethodRun):
+    """The interpreter for a method that gets no packet from its own process, and no copy to relay."""
+
     guard = t.TRUE
     """When the code takes this path, where only one path is followed."""
 
     def compared(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
+        """a op b."""
         if (found := super().compared(op, a, b)) in (t.eq(FROM, ME), t.eq(ME, FROM)):
-            self.need(t.not_(found), "the signal comes from another process")
+            self.need(t.not_(found), FROM_OTHER)
             return t.FALSE
         return _SETTLED.get(found, found)
 
@@ -47,11 +51,11 @@ class _Prompt(MethodRun):
         return found.value if is_there else found
 
 
-class _Whole(_Prompt, RecursiveRun):
+class _Whole(_ToOthers, RecursiveRun):
     """Each method is one step, but for its recursive calls."""
 
 
-class _Call(_Prompt, Call):
+class _Call(_ToOthers, Call):
     """One path through a method, up to its loop."""
 
 
@@ -109,8 +113,19 @@ def lift_prompt(model: Model, load: str) -> Protocol:
         with suppress(*() if "`while" in error.what else (Outside,)):  # report the error that says more
             return _with_loops(model, load)
         raise
-    has_loop = any(one.text == ONE_TURN for handler in found.handlers for one in handler.obligations)
-    return _with_loops(model, load) if has_loop else found
+    return _with_loops(model, load) if _relies_on(found, ONE_TURN) else found
+
+
+def without_own_copies(model: Model, load: str, protocol: Protocol) -> Protocol:
+    """The protocol for runs without messages to oneself. It is simpler if only such messages fill a buffer."""
+    if protocol.relays or not _relies_on(protocol, ONE_TURN):
+        return protocol
+    simpler = lift_protocol(model, load, _ToOthers)
+    return protocol if _relies_on(simpler, ONE_TURN) or _relies_on(simpler, FROM_OTHER) else simpler
+
+
+def _relies_on(protocol: Protocol, text: str) -> bool:
+    return any(one.text == text for handler in protocol.handlers for one in handler.obligations)
 
 
 def _with_loops(model: Model, load: str) -> Protocol:

@@ -21,7 +21,7 @@ from .values import Outside, Value
 
 Flow = tuple[Term, list[Exit]]
 """When a block runs to its end, and the ways in which it is left before."""
-MOST_CALLS = 20
+MOST_CALLS, MOST_RECURSIVE_CALLS = 20, 4
 ONE_TURN = "the `while` loop ends after one turn"
 GOES_ON: Flow = (t.TRUE, [])
 
@@ -31,7 +31,7 @@ class Statements(Expressions):
 
     def __init__(self) -> None:
         super().__init__()
-        self._calls = self._last_new = 0
+        self._calls, self._last_new = list[Definition](), 0
         self._new_results: dict[ast.expr, int] = {}
 
     def call_at(self, node: ast.expr, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
@@ -67,14 +67,16 @@ class Statements(Expressions):
             if isinstance(n, ast.Global | ast.Nonlocal):
                 error = Outside(f"`{ast.unparse(n)}` is used", "pass values as arguments and results")
                 raise error.at((function.__code__.co_filename, n.lineno))
-        if self._calls >= MOST_CALLS:
+        if self._calls.count(node) >= MOST_RECURSIVE_CALLS:  # the formulas may double in size with each call
+            raise Outside(f"a function calls itself {MOST_RECURSIVE_CALLS} times or more", "write it without recursion")
+        if len(self._calls) >= MOST_CALLS:
             raise Outside(f"calls are nested more than {MOST_CALLS} deep", "write it without recursion")
         scope = Scope(function, given, frozenset([*given, *scopes.assigned(body), YIELDED]), outer)
         scope.captured = frozenset(scopes.mentioned(*(n for n in everything if isinstance(n, Definition))))
         scope.iterators_before = len(self.iterators)
         if generates := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in scopes.own_nodes(body)):
             scope.variables[YIELDED] = NOTHING
-        self._calls += 1
+        self._calls.append(node)
         try:
             with self.inside(scope), self.at(node):
                 _, exits = self.block([*body, ast.copy_location(ast.Return(None), node)])
@@ -87,7 +89,7 @@ class Statements(Expressions):
                 self._last_new = 0 if generates else scope.returns_new
                 return self.once(result) if generates else result
         finally:
-            self._calls -= 1
+            self._calls.pop()
 
     def block(self, statements: Sequence[ast.stmt]) -> Flow:
         """Run statements one after the other."""

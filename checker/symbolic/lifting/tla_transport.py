@@ -10,6 +10,7 @@ from ...bounds import Bounds
 from . import terms as f
 from . import values as v
 from .algorithm import CONTROL, ME, NUMBER, SENDER, TO
+from .prompt import without_own_copies
 from .protocol import FROM, SIGNAL, Handler, Move, lift_protocol
 from .shapes import Fields, Fixed, Shape, part_of
 from .solver import valid
@@ -69,6 +70,8 @@ class TransportModule:
 
     def __init__(self, model: Model, bounds: Bounds) -> None:
         self.protocol, self.queued = lift_protocol(model, bounds.dests), bounds.channel.startswith("fifo")
+        if bounds.self_addressed == "forbidden":
+            self.protocol = without_own_copies(model, bounds.dests, self.protocol)
         self.variables = variables_of(self.protocol.state)
 
     def parts(self) -> Iterator[str]:
