@@ -183,7 +183,7 @@ def every_state(start: Observed, tick: Callable[[str], None]) -> Iterator[Situat
 
 def levels(start: AnyObserved, tick: Callable[[str], None]) -> Iterator[list[AnyObserved]]:
     """A shortest run to each global state within the bound, level by level."""
-    level, seen = [start], set[object]()
+    level, seen = [start], {start.run.global_state()}
     while level:
         yield level
         before, level = level, []
