@@ -36,12 +36,14 @@ def counters(past, owner, everyone):
     )
 
 
-def random_run(bounds, chance):
+def random_run(bounds, chance, ticks=False):
     """Each send and each copy in transit as (step, process, its past, the message), and all messages."""
     pasts, transit, sent, situations = dict.fromkeys(range(1, bounds.processes + 1), Past()), [], [], {}
 
-    def send(p):
-        sent.append(Sent(Message(p, count(p, pasts[p]) + 1, chance.choice(bounds.destination_sets(p))), pasts[p]))
+    def send(p, sets=None):
+        sent.append(
+            Sent(Message(p, count(p, pasts[p]) + 1, chance.choice(sets or bounds.destination_sets(p))), pasts[p])
+        )
         pasts[p] = pasts[p].after_send(sent[-1].message)
         return sent[-1]
 
@@ -51,6 +53,8 @@ def random_run(bounds, chance):
         if due and chance.random() < haste:
             s, p = transit.pop(transit.index(chance.choice(due)))
             pasts[p] = pasts[p].after_delivery(s, p)
+            if ticks:  # as in event_clocks.py
+                send(p, [frozenset()])
         else:
             s = send(chance.choice(list(pasts)))
             situations["send", s.message.sender, s.past, s] = None
@@ -63,9 +67,9 @@ def random_run(bounds, chance):
     return situations, {s.id: s for s in sent}, top
 
 
-@pytest.mark.parametrize("load", ["unicast", "multicast", "broadcast"])
+@pytest.mark.parametrize(("load", "ticks"), [*product(["unicast", "multicast"], [False, True]), ("broadcast", False)])
 @pytest.mark.parametrize("runs", [3, pytest.param(150, marks=pytest.mark.sweep)])
-def test_the_axioms_and_the_steps_are_true_of_random_runs(load, runs):
+def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
     answers, axioms = (
         set(),
         {step: clocks.axioms(step, load) + group_counters.axioms(step) for step in ("send", "receive")},
@@ -73,8 +77,8 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, runs):
     timeless = group_counters.axioms("start")
     axioms = {step: [x for x in some if x not in timeless] for step, some in axioms.items()}
     for seed in range(runs):
-        bounds = Bounds((3, 4, 2, 5)[seed % 4], 8 + seed % 5, dests=load)
-        situations, sent, top = random_run(bounds, Random(seed))
+        bounds = Bounds((3, 4, 2, 5)[seed % 4], 8 + 4 * ticks + seed % 5, dests=load)
+        situations, sent, top = random_run(bounds, Random(seed), ticks)
         everyone, numbers = range(1, bounds.processes + 1), range(-1, top + 1)
         places = list(product(everyone, range(1, top + 1), everyone))
         going = {(q, n, e): [u for u in range(1, n + 1) if e in sent[q, u].message.dests] for q, n, e in places}

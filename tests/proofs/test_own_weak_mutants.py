@@ -11,6 +11,7 @@ from precede import check
 from precede.checker.errors import ModelError
 from precede.checker.question import ask
 from precede.checker.symbolic.induction import search, theorem
+from precede.checker.symbolic.induction.approaches import approaches
 from precede.checker.symbolic.induction.outcome import Outcome
 from precede.checker.symbolic.induction.weak_conditions import WeakConditions
 from precede.checker.symbolic.lifting.algorithm import lift
@@ -26,10 +27,11 @@ JUDGED = {
 
 @cache
 def proof_of(name):
-    attempt = theorem._Attempt(Outcome(ask(name, sends=2, properties=JUDGED[name]), 1), (), 1, None, lambda text: None)
-    attempt.run()
-    assert attempt.outcome.verdict == "proved"
-    return attempt.weak.plan, attempt.outcome.invariant
+    found = Outcome(ask(name, sends=2, properties=JUDGED[name]), 1)
+    (way,) = approaches(found.question, (), lambda text: None)
+    theorem._Attempt(found, (), 1, None, way.tick)._follow(way)
+    assert found.verdict == "proved"
+    return way.weak.plan, found.invariant
 
 
 def is_proved(model, name, properties):

@@ -7,6 +7,7 @@ from precede import prove
 from precede.checker.errors import ModelError, UsageError
 from precede.checker.question import ask
 from precede.checker.symbolic.induction import search, theorem, weak_pasts
+from precede.checker.symbolic.induction.approaches import approaches
 from precede.checker.symbolic.induction.weak_samples import sample_weak
 from precede.checker.symbolic.lifting import terms
 from precede.checker.symbolic.lifting.algorithm import lift
@@ -75,9 +76,8 @@ def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch
     found = theorem.prove_model(question, seeds=1)
     assert found.verdict == "violated" and found.trace
     monkeypatch.setattr(search, "ATTEMPTS", search.ATTEMPTS[:2])
-    algorithm = lift(question.calls.model)
-    samples = sample_weak(question.calls.loaded, algorithm, question.bounds, lambda text: None)
-    proved, _ = theorem._Attempt(found, (), 1, None, lambda text: None)._induction(algorithm, samples)
+    (way,) = approaches(found.question, (), lambda text: None)
+    proved, _ = theorem._Attempt(found, (), 1, None, way.tick)._induction(way, way.samples())
     assert not set(proved) & set(found.violated)
 
 

@@ -88,12 +88,12 @@ class Cut(NamedTuple):
         """The Propagation Constraints of Kshemkalyani and Singhal require the fact "d must still get k.t"."""
         return and_(self.pending(k, t, d), lt(self.covered(k, d), t))
 
-    def after_send(self, sender: Term) -> Cut:
-        """This past of the sender, after it has sent its message NUMBER."""
+    def after_send(self, sender: Term, number: Term = NUMBER) -> Cut:
+        """This past of the sender, after it has sent the message with this number."""
         return Cut(
-            lambda k: ite(eq(k, sender), NUMBER, self.known(k)),
-            lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), NUMBER, self.seen(k, d)),
-            lambda k, d: ite(DEST(sender, NUMBER, d), self.known(k), self.covered(k, d)),
+            lambda k: ite(eq(k, sender), number, self.known(k)),
+            lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), number, self.seen(k, d)),
+            lambda k, d: ite(DEST(sender, number, d), self.known(k), self.covered(k, d)),
             self.known,
         )
 

@@ -95,6 +95,10 @@ class Theory(ABC):
 class Conditions(Theory):
     """The conditions of a direct model, for the load and the channels of `bounds`."""
 
+    pasts = clocks.AFTER
+    at_delivery: tuple[Term, ...] = (clocks.DUE,)
+    """The past of ME after each step, and what is true at a delivery that keeps causal order."""
+
     def __init__(self, algorithm: Algorithm, bounds: Bounds) -> None:
         super().__init__(bounds.dests)
         self.algorithm, receive = algorithm, algorithm.receive
@@ -114,17 +118,17 @@ class Conditions(Theory):
         }  # fmt: skip
         self.absurd = [
             [_at(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
-            [_at(receive, (receive.guard, clocks.DUE), f.FALSE, "no delivery happens")],
+            [_at(receive, (receive.guard, *self.at_delivery), f.FALSE, "no delivery happens")],
         ]
 
     def _keeping(self, fact: Fact) -> list[Condition]:
         start, send, receive = self.algorithm.start, self.algorithm.send, self.algorithm.receive
         if fact.holder == CONTROL:
-            goal = f.expand(f.substitute(fact.formula, {SENDER: ME}), _after(send))
+            goal = f.expand(f.substitute(fact.formula, {SENDER: ME}), _after(send, self.pasts))
             return [_at(send, (send.guard, DEST(ME, NUMBER, TO)), goal, fact.text)]
         return [
-            _at(step, assumed, f.expand(fact.formula, _after(step)), fact.text)
-            for step, assumed in ((start, ()), (send, (send.guard,)), (receive, (receive.guard, clocks.DUE)))
+            _at(step, assumed, f.expand(fact.formula, _after(step, self.pasts)), fact.text)
+            for step, assumed in ((start, ()), (send, (send.guard,)), (receive, (receive.guard, *self.at_delivery)))
         ]
 
     def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
@@ -165,7 +169,7 @@ def _at(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) -> Con
     return Condition(action.name, action.place, assumed, goal, text)
 
 
-def _after(action: Action) -> dict[f.Symbol, Term]:
+def _after(action: Action, after: dict[str, clocks.Cut]) -> dict[f.Symbol, Term]:
     """The state and its past after the step, and a copy that it sends with its past, over those before the step."""
-    pasts = clocks.becoming(STATE, clocks.AFTER[action.name]) | clocks.becoming(CONTROL, clocks.OF_STATE)
+    pasts = clocks.becoming(STATE, after[action.name]) | clocks.becoming(CONTROL, clocks.OF_STATE)
     return pasts | {cell.symbol: cell.value for cell in action.cells}

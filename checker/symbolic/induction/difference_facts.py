@@ -37,10 +37,10 @@ def extended(
 ) -> tuple[Question, Protocol, Samples] | None:
     """The question about the model whose copies also carry the rebuilt values, with its formulas and its samples.
 
-    None if the model rebuilds nothing, or if a property is about its own states or packets.
+    None if the model rebuilds nothing.
     """
     loaded, bounds, channel = question.calls.loaded, question.bounds, question.calls.channel_rule
-    if not channel.startswith("fifo") or any(not isinstance(p, str) or p == "Minimality" for p in question.properties):
+    if not channel.startswith("fifo"):
         return None
     with suppress(Outside):
         with signals_between_questions():

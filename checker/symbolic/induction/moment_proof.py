@@ -9,6 +9,7 @@ from precede.proofs.answering import signals_between_questions
 
 from ...bounds import Bounds
 from ...loading import LoadedModel
+from ...question import Question
 from ...result import SendEvent
 from ..lifting.algorithm import defines
 from ..lifting.prompt import lift_prompt
@@ -16,6 +17,7 @@ from ..lifting.protocol import SIGNAL, Protocol
 from ..lifting.shape_types import has_groups
 from ..lifting.solver import valid
 from ..lifting.values import Outside
+from .approach import Approach
 from .guesses import Fact
 from .meanings import slots
 from .moment_conditions import TURNS, MomentConditions
@@ -36,15 +38,17 @@ class _Search(Search):
         return [*self.templates.strongest({fact.formula for fact in self.lost}), *super().candidates()]
 
 
-class MomentProof:
+class MomentProof(Approach[Protocol]):
     """The samples, the search and the second check for one model."""
 
-    def __init__(
-        self, loaded: LoadedModel, conditions: MomentConditions, bounds: Bounds, tick: Callable[[str], None]
-    ) -> None:
-        self.loaded, self.conditions, self.bounds, self.tick = loaded, conditions, bounds, tick
-        self.protocol, self.notes = conditions.protocol, NOTES
-        self.lemmas = [RETURNS] * any(handler.name in TURNS for handler in self.protocol.handlers)
+    def __init__(self, question: Question, conditions: MomentConditions, tick: Callable[[str], None]) -> None:
+        super().__init__(question, conditions.protocol, tick)
+        self.conditions, self.notes = conditions, NOTES
+        self.lemmas = [RETURNS] * any(handler.name in TURNS for handler in self.lifted.handlers)
+
+    def is_local(self, fact: Fact) -> bool:
+        """No fact is: the pasts of `check` do not count signals."""
+        return False
 
     def samples(self) -> Samples:
         """Take random runs. Raises Outside where the formulas differ from Python."""
@@ -66,9 +70,9 @@ class MomentProof:
             yield all(world.value(fact.formula) for holder, world in worlds for fact in facts if fact.holder == holder)
 
 
-def moment_proof(loaded: LoadedModel, bounds: Bounds, tick: Callable[[str], None]) -> MomentProof | Outside | None:
+def moment_proof(question: Question, tick: Callable[[str], None]) -> MomentProof | Outside | None:
     """None for a model to which the theory of moments does not apply, or adds nothing; Outside if it does not lift."""
-    model = loaded.model
+    loaded, model, bounds = question.calls.loaded, question.calls.model, question.bounds
     if model.direct or defines(model, "joint") or bounds.channel == "rendezvous" or not defines(model, SIGNAL):
         return None
     if not _seems_prompt(loaded, bounds):
@@ -83,7 +87,7 @@ def moment_proof(loaded: LoadedModel, bounds: Bounds, tick: Callable[[str], None
         conditions = MomentConditions(protocol, bounds)
         carried = [slot.symbol for shape in protocol.signals for slot in slots(shape, SIGNAL, SIGNAL)]
         waits = any(handler.name == SIGNAL and not valid(handler.enabled) for handler in protocol.handlers)
-    proof = MomentProof(loaded, conditions, bounds, tick)
+    proof = MomentProof(question, conditions, tick)
     return proof if proof.lemmas or any(symbol.takes or waits or conditions.token for symbol in carried) else None
 
 

@@ -112,15 +112,21 @@ class Samples:
     violations: dict[str, tuple[Bounds, tuple[Event, ...]]] = field(default_factory=dict)
 
 
-def sample(loaded: LoadedModel, algorithm: Algorithm, bounds: Bounds, tick: Callable[[str], None]) -> Samples:
-    """Take the same random runs every time, with the load and the channels of `bounds`.
+def sample(
+    loaded: LoadedModel,
+    algorithm: Algorithm,
+    bounds: Bounds,
+    tick: Callable[[str], None],
+    world: Callable[..., World] = world_of,
+) -> Samples:
+    """Take the same random runs every time, with the load and the channels of `bounds`; `world` makes the samples.
 
     Raises Outside where the formulas differ from Python, and ModelError where the model fails.
     """
     samples = Samples()
     for seed, (processes, sends) in enumerate(RUNS):
         larger = replace(bounds, processes=processes, sends=sends, sends_per_process=None)
-        walk = Walk(Run(ModelCalls(loaded, larger), larger), algorithm, samples, seed)
+        walk = Walk(Run(ModelCalls(loaded, larger), larger), algorithm, samples, seed, world)
         while walk.step():
             tick(f"comparing the formulas with Python: {samples.values:,} values")
     return samples
@@ -137,7 +143,10 @@ def differing(method: str, state: Any) -> Outside:
 class Walk:
     """One random run, which adds to the samples."""
 
-    def __init__(self, run: Run, algorithm: Algorithm, samples: Samples, seed: int) -> None:
+    def __init__(
+        self, run: Run, algorithm: Algorithm, samples: Samples, seed: int, world: Callable[..., World] = world_of
+    ) -> None:
+        self._sample = world
         chance, self.compares = Random(seed), seed < len(COMPARED)
         self.haste, self.narrowness = chance.choice((0.5, 2, 4)), chance.choice((0.0, 2.0))
         self.run, self.algorithm, self.samples, self.chance = run, algorithm, samples, chance
@@ -145,7 +154,7 @@ class Walk:
         self.speed = {(p, q): chance.choice((1, 10, 10)) for p in run.processes for q in run.processes}
         for p in run.processes:
             self._compare(algorithm.start, p, (Step(run.states[p]),))
-        samples.worlds[STATE].append(world_of(algorithm, self.count, self._local(1)))
+        samples.worlds[STATE].append(self._sample(algorithm, self.count, self._local(1)))
 
     def _local(self, p: int) -> tuple[int, Any, Past]:
         return p, self.run.states[p], self.run.pasts[p]
@@ -171,10 +180,10 @@ class Walk:
         if taken.wrong:
             self.samples.violations.setdefault("CausalOrder", (run.bounds, tuple(self.schedule)))
             return False
-        self.samples.worlds[STATE].append(world_of(algorithm, self.count, self._local(p)))
+        self.samples.worlds[STATE].append(self._sample(algorithm, self.count, self._local(p)))
         for transit in taken.transmitted:
             assert isinstance(transit.packet, Packet)
-            self.samples.worlds[CONTROL].append(world_of(algorithm, self.count, copy=(transit.packet, past)))
+            self.samples.worlds[CONTROL].append(self._sample(algorithm, self.count, copy=(transit.packet, past)))
         return True
 
     def _send(self) -> SendEvent | None:
