@@ -135,7 +135,8 @@ class Outcome:
         bounds = self.question.bounds
         yield "\nwhat the proof rests on"
         but = f"; for {self.hard}, other seeds ran out of work" if self.hard else ""
-        yield f"  Z3 proved {self.conditions} conditions, each with {self.seeds} seed{'s' * (self.seeds > 1)}{but}"
+        count = "1 condition" if self.conditions == 1 else f"{self.conditions} conditions, each"
+        yield f"  Z3 proved {count} with {self.seeds} seed{'s' * (self.seeds > 1)}{but}"
         yield "  trusted: Z3, precede's theory of pasts and channels, and its translation of the model into formulas"
         yield f"  the translation is not verified; it agreed with Python on {self.values:,} values in random runs"
         for count, what, sends in (
@@ -192,6 +193,8 @@ def _place(place: tuple[str, int] | None) -> dict[str, Any]:
 
 
 def _listed(title: str, facts: Sequence[Fact], notes: dict[str, str]) -> Iterator[str]:
+    if not facts:
+        return
     yield f"\n{title} (k and d are any processes, V[k] is the item of k, k.t is message t of k)"
     for holder, heading in HEADINGS.items():
         if texts := [f"    {fact.text}" for fact in facts if fact.holder == holder]:
