@@ -147,16 +147,17 @@ class Mine(Flushing):
         return {}
 """
 STORED, PASSED = "state._replace(got=got), signals", "last, (first, *more)"
-
-
-@pytest.mark.parametrize(("outer", "inner"), [
+CALLS = [
     (STORED, PASSED), (STORED, "last, (first,)"), (STORED, "got, (first, *more)"), (STORED, "last, (*more, *more)"),
     (STORED, "put(last, me, 0), (first, *more)"), (STORED, "last, (Signal(me, 1, ('flush', last)), *more)"),
     ("state, signals", PASSED), ("state._replace(got=got), ()", PASSED),
     ("state._replace(got=put(got, 1, 0)), signals", PASSED), (f"{STORED} if len(got) < 50 else ()", PASSED),
     ("state._replace(got=got), tuple(x for x in signals if x.to < 50)", PASSED),
     ("state._replace(got=got if len(signals) < 50 else state.got), signals", PASSED),
-])  # fmt: skip
+]  # fmt: skip
+
+
+@pytest.mark.parametrize(("outer", "inner"), [*CALLS[:2], *(pytest.param(*one, marks=sweep) for one in CALLS[2:])])
 def test_a_recursion_lifts_only_if_it_is_a_row_of_turns(tmp_path, outer, inner):
     (tmp_path / "mine.py").write_text(RECURSION.format(outer, inner))
     model = ask(f"{tmp_path / 'mine.py'}:Mine").calls.model
