@@ -135,8 +135,8 @@ class Outcome:
         bounds = self.question.bounds
         yield "\nwhat the proof rests on"
         but = f"; for {self.hard}, other seeds ran out of work" if self.hard else ""
-        count = "1 condition" if self.conditions == 1 else f"{self.conditions} conditions, each"
-        yield f"  Z3 proved {count} with {self.seeds} seed{'s' * (self.seeds > 1)}{but}"
+        shown = "1 condition" if self.conditions == 1 else f"{self.conditions} conditions, each"
+        yield f"  Z3 proved {shown} with {self.seeds} seed{'s' * (self.seeds > 1)}{but}"
         yield "  trusted: Z3, precede's theory of pasts and channels, and its translation of the model into formulas"
         yield f"  the translation is not verified; it agreed with Python on {self.values:,} values in random runs"
         for count, what, sends in (
