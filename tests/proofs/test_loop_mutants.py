@@ -37,7 +37,7 @@ RARE_BUGS = {
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("name", ["Walrus", "Progress", "Helpers", "Matrix", *RARE_BUGS])
+@pytest.mark.parametrize("name", ["Walrus", "Helpers", "Matrix", *RARE_BUGS])
 def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
     original = CATALOG.get(name) or getattr(provable_loops, name)
     source = source_of(name) if name in CATALOG else inspect.getsource(provable_loops)

@@ -8,6 +8,7 @@ when that process receives or delivers one, and each such step goes on with the 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from ..lifting import terms as f
@@ -48,6 +49,14 @@ def of_all_copies(formula: f.Term) -> f.Term:
     """A fact about THIS copy as one about all; nothing if the functions of the whole system cannot say it."""
     each = f.forall([SENDER, NUMBER], f.implies(network.LEFT(*THIS), network.in_system(formula)))
     return each if each.symbols.isdisjoint(symbols_of(CONTROL)) else f.TRUE
+
+
+def without_guard(condition: Condition) -> Condition:
+    """For one of `network.basics` at a turn: why the loop chose its message would only distract Z3."""
+    if condition.step != TURN or network.LEFT in condition.goal.symbols:
+        return condition
+    needed = (x for x in condition.assumed if not any(symbol.name.startswith(STATE) for symbol in x.symbols))
+    return replace(condition, assumed=tuple(needed))
 
 
 def given_by_call(loop: Handler) -> list[f.Term]:

@@ -52,7 +52,8 @@ class NetworkConditions(Theory):
         self.quiet = [forall([ME], self.final(rest.is_quiet(loop))) for loop in waiting]
         """What is true between calls, by the conditions `loops`."""
         self.goals = {
-            "CausalOrder": [*self._obligations(), *self._safety(), *basics], "Integrity": [],
+            "CausalOrder": [*self._obligations(), *self._safety(), *map(loop_conditions.without_guard, basics)],
+            "Integrity": [],
             "Delivery": [*self._progress(), *loops], "NoNeedlessDelay": [*self._readiness(), *loops],
         }  # fmt: skip
         self.absurd = [
