@@ -101,6 +101,7 @@ UNDERSTOOD = [
     "k, L = 0, list(V)\nwhile k < n:\n L[k] += W[k]\n k += 1\nreturn L",
     "T = {}\nfor k, t in S: T.setdefault(k, set()).add(t)\nreturn frozenset((k, frozenset(x)) for k, x in T.items())",
     "return frozenset(map(operator.itemgetter(1, 0), S))",
+    "return sum(V[k] for k in range(n - 1, -1, -1)), frozenset(range(n, 1, -1)), min(D | {i})",
 ]
 MAY_FAIL = [
     "return V[i]",

@@ -7,6 +7,8 @@ import pytest
 
 import provable
 import provable_counters
+import provable_groups
+import provable_habits
 import provable_protocols
 from precede.checker.cli import run
 from precede.checker.tlc.declared import MODULES, source_of
@@ -73,10 +75,12 @@ def test_the_generated_module_has_the_states_of_the_model(capsys, model, states)
 @pytest.mark.sweep
 @pytest.mark.parametrize("words", [
     "Acknowledged", "Optional --channel=fifo", "Echo", "Outbox", "Inbox", "Permits", "cykas", "mattern-fuenfrocken",
-    "differential-clocks", "Sequencer", "BSSSortedPairs",
+    "differential-clocks", "Sequencer", "BSSSortedPairs", "ks-differences", "GroupsAll", "GroupsPairs", "Sliced",
+    "Summed", "NonZero", "Modes", "Enumerated",
 ])  # fmt: skip
 def test_so_has_the_module_of_a_model_with_signals_buffers_or_queues(capsys, words):
     model, *options = words.split()
-    files = [f"{module.__file__}:" for module in (provable_protocols, provable_counters) if hasattr(module, model)]
+    modules = provable_protocols, provable_counters, provable_groups, provable_habits
+    files = [f"{module.__file__}:" for module in modules if hasattr(module, model)]
     code, common, different = compared(capsys, "".join([*files, model]), "--generate", *options)
     assert (code, different) == (0, 0) and common > 100

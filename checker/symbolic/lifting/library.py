@@ -140,8 +140,12 @@ class Library(Aggregates):
         with self.assuming(has := v.truth(items)):
             return default if has is t.FALSE else v.merge(has, self.head(items), default)
 
-    def _range(self, first: Value, second: Value = MISSING, /) -> Many:
+    def _range(self, first: Value, second: Value = MISSING, step: Value = t.ONE, /) -> Many:
         start, stop = map(v.number, (t.ZERO, first) if second is MISSING else (first, second))
+        if step is t.constant(-1):
+            return Many(range, self._range(t.shifted(stop, 1), t.shifted(start, 1)).branches)
+        if step is not t.ONE:
+            raise Outside("a range skips numbers", "go through all processes, and choose among them with `if`")
         if start.op == "const" and stop is t.shifted(t.COUNT, start.data):
             return v.vector(range, lambda p: t.shifted(t.RANK(p), start.data - 1))
         if start.op == "const" and t.split(stop)[0] is t.COUNT and 0 <= t.split(stop)[1] <= min(start.data, 1):
