@@ -4,14 +4,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from precede.models import Model, Packet, Signal, Step
-
-
-def replaced(items, place, item):
-    return (*items[: place - 1], item, *items[place:])
-
-
-def copies(message, control):
-    return tuple(Packet(message.sender, d, message, control) for d in sorted(message.dests))
+from provable import copies, replaced
 
 
 class Node(NamedTuple):

@@ -11,7 +11,7 @@ from precede.checker.symbolic.lifting import shapes
 from precede.checker.symbolic.lifting import terms as f
 from precede.checker.symbolic.lifting.concrete import Reader, tabulate
 from precede.checker.symbolic.lifting.evaluation import World
-from precede.checker.symbolic.lifting.groups import group
+from precede.checker.symbolic.lifting.groups import MEMBER, group
 from precede.checker.symbolic.lifting.loops import Interpreter
 from precede.checker.symbolic.lifting.operator_axioms import axioms_of
 from precede.checker.symbolic.lifting.shapes import Entries, Fields, Fixed, Scalar, Vector
@@ -252,3 +252,9 @@ def test_the_axioms_of_sums_groups_and_numbers_are_true_of_random_values():
     for n in (1, 2, 3, 4) * 10:
         table = {at: chance.randint(-1, 2) for at in product(range(1, n + 1), repeat=2)}
         assert all(map(World(n, range(-2, 6), {M: table}, {}).value, axioms))
+
+
+def test_a_quantifier_over_many_variables_finds_the_members_of_a_group():
+    g, p, q = map(f.fresh, (f.GROUP, f.PROCESS, f.PROCESS))
+    two = f.exists([g, p, q], f.and_(MEMBER(g, p), MEMBER(g, q), f.not_(f.eq(p, q))))
+    assert [World(n, [0], {}, {}).value(two) for n in (1, 2)] == [False, True]

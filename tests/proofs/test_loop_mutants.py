@@ -1,11 +1,10 @@
 """Changed models with loops: Z3, given the invariant of the original, proves none that a run refutes."""
 
 import inspect
-import re
 from collections import Counter, defaultdict
 
 import pytest
-from test_own_mutants import follows, mutants, source_of
+from test_own_mutants import follows, mutants, source_of, with_ending_loops
 
 import provable_loops
 from precede import check, prove
@@ -64,8 +63,8 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
         assert source.count(old) == 1 and not is_proved(source.replace(old, new), wanted), new
     for change, text in mutants(source):
         if inspect.getsource(original) not in text:
-            ending = re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", text)
-            try:  # `check` would not return from a mutant whose loop never ends
+            ending = with_ending_loops(text)
+            try:
                 result = check(written(ending), sends=3, engine="states", max_states=20_000)
                 for wanted in [each for each, one in result.properties.items() if one.verdict == "violated"][:1]:
                     assert not is_proved(text, wanted), change

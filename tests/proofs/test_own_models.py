@@ -79,6 +79,17 @@ def test_nothing_is_proved_without_a_send_or_without_time(prove):
         assert found["verdict"] == "open" and found["stopped"] and not found["invariant"]
 
 
+@pytest.mark.parametrize("stop", [TimeoutError, KeyboardInterrupt])
+def test_a_model_is_not_outside_the_subset_while_a_theory_is_left_to_try(prove, monkeypatch, stop):
+    def approaches(*_):
+        yield theorem.Outside("the first theory does not fit")
+        raise stop
+
+    monkeypatch.setattr(theorem, "approaches", approaches)
+    found = prove("bss")
+    assert (found["verdict"], found["exit_code"]) == ("open", 3) and found["stopped"]
+
+
 def test_code_outside_the_subset_is_named_by_its_line(prove):
     found = prove("Hashing")
     assert (found["verdict"], found["exit_code"]) == ("outside the subset", 150)

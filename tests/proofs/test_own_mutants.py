@@ -71,6 +71,11 @@ def mutants(source):
             )
 
 
+def with_ending_loops(source):
+    """`check` would not return from a mutant whose loop never ends."""
+    return re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", source)
+
+
 def written(folder, number, source, name):
     (folder / f"changed{number}.py").write_text(source)
     return f"{folder / f'changed{number}.py'}:{CATALOG[name].__name__}"
@@ -140,8 +145,8 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
     assert is_proved(found.question.calls.model, "Delivery")
     for number, (change, source) in enumerate(mutants(source_of(name))):
         model = written(tmp_path, number, source, name)
-        ending = re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", source)
-        try:  # `check` would not return from a mutant whose loop never ends
+        ending = with_ending_loops(source)
+        try:
             ends = written(tmp_path, f"{number}e", ending, name)
             if judged:  # these go wrong only when a channel has carried several copies
                 question = ask(ends, sends=10, properties=judged["property"])

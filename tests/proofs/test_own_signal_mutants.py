@@ -1,10 +1,9 @@
 """Changed models with extra messages or a token: Z3 proves none that `check` refutes. See test_own_mutants.py."""
 
-import re
 from collections import Counter
 
 import pytest
-from test_own_mutants import follows, mutants, source_of, written
+from test_own_mutants import follows, mutants, source_of, with_ending_loops, written
 
 from precede import check, prove
 from precede.checker.errors import ModelError
@@ -24,9 +23,9 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, settings, tmp_path):
     for condition, used in found.uses.items():
         uses.setdefault((condition.step, condition.text), []).append(used)
 
-    def is_proved(model):
+    def is_proved(model, wanted="Delivery"):
         conditions = MomentConditions(lift_prompt(ask(model, settings=settings).calls.model, bounds.dests), bounds)
-        goals = [*conditions.goals["CausalOrder"], *conditions.goals["Delivery"]]
+        goals = [goal for each in dict.fromkeys(["CausalOrder", wanted]) for goal in conditions.goals[each]]
         return all(
             any(follows(conditions, one, some) for some in (*uses.get((one.step, one.text), ()), facts))
             for one in [*goals, *(kept for fact in facts for kept in conditions.keeping(fact))]
@@ -34,11 +33,12 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, settings, tmp_path):
 
     assert found.verdict == "proved" and is_proved(name)
     for number, (change, source) in enumerate(mutants(source_of(name))):
-        ending = re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", source)
-        try:  # `check` would not return from a mutant whose loop never ends
+        ending = with_ending_loops(source)
+        try:
             model = written(tmp_path, f"{number}e", ending, name)
-            if check(model, sends=3, engine="states", max_states=20_000, set=settings).verdict == "violated":
-                assert not is_proved(written(tmp_path, number, source, name)), change
+            result = check(model, sends=3, engine="states", max_states=20_000, set=settings)
+            for wanted in [each for each, one in result.properties.items() if one.verdict == "violated"][:1]:
+                assert not is_proved(written(tmp_path, number, source, name), wanted), change
                 counts["refuted and not proved"] += 1
         except (ModelError, Outside) as error:
             counts[type(error).__name__] += 1

@@ -75,12 +75,11 @@ def prove_model(
     outcome, started = Outcome(question, seeds), time.monotonic()
     try:
         _Attempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text).run()
+    except (TimeoutError, KeyboardInterrupt) as stop:
+        outcome.stopped = "the time limit was reached" if isinstance(stop, TimeoutError) else "interrupted"
+        outcome.outside = None  # one theory may have refused the model, but another was still being tried
     except Outside as error:
         outcome.outside = error
-    except TimeoutError:
-        outcome.stopped = "the time limit was reached"
-    except KeyboardInterrupt:
-        outcome.stopped = "interrupted"
     outcome.seconds = time.monotonic() - started
     return outcome
 

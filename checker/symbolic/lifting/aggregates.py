@@ -85,7 +85,8 @@ class Aggregates(Operators):
         """Only an ascending order is remembered. Whatever could depend on a forgotten order is refused."""
         items = self.items(iterable)
         keys = items if key is None else self.each(items, lambda item: self.call(key, [item], {}))
-        found, in_order = tuple(v.branches(items)), reverse is None and begins_with_variables(list(v.branches(keys)))
+        found = tuple(b._replace(ahead=None) for b in v.branches(items))
+        in_order = reverse is None and begins_with_variables(list(v.branches(keys)))
         ascending = not found or (key is None and reverse is None) or (in_order and begins_with_variables(found))
         return Many(list, found, ascending=ascending, by_variables=in_order)
 

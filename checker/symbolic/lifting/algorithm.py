@@ -25,6 +25,8 @@ NUMBER = t.variable("number", INT)
 """ME takes the step. A copy is that of message NUMBER of SENDER to TO. ME is the sender, or else the destination."""
 DEPENDS_ON = t.variable("depends_on", INT)
 """Under semantic order a step has one alternative for each value of this variable that passes its guard."""
+FIXED = (RANK(ME), t.shifted(RANK(ME), -1), t.COUNT)
+"""The numbers that a state may hold for good."""
 STATE, CONTROL = "state", "control"
 METHODS = ("start", "send", "receive")
 
@@ -106,7 +108,7 @@ def lift(model: Model) -> Algorithm:
             run.place = action.place
             with located(action.place):
                 _interpret(run, model, action, state, control)
-                state = shapes.widened(state, action.state, (RANK(ME), t.shifted(RANK(ME), -1), t.COUNT))
+                state = shapes.widened(state, action.state, FIXED)
                 control = shapes.widened(control, action.control) if name == "send" else control
                 if shapes.has_queue(state) or shapes.has_queue(control):
                     raise Outside("a tuple of varying length is stored", shapes.STORABLE)

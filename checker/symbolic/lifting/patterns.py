@@ -9,6 +9,10 @@ MOST_GUARDS = 6
 """Each `case ... if` doubles the cases after it."""
 
 
+class _OtherPattern(Exception):
+    """A pattern that has no rewriting, such as one with `*rest`."""
+
+
 def as_ifs(node: ast.Match, name: str) -> list[ast.stmt]:
     """Statements that keep the subject in the variable `name`; none unless all patterns are understood."""
     rest: list[ast.stmt] = []
@@ -18,7 +22,7 @@ def as_ifs(node: ast.Match, name: str) -> list[ast.stmt]:
         body: list[ast.stmt] = []
         try:
             test = _test(case.pattern, ast.Name(name, ast.Load()), body)
-        except NotImplementedError:
+        except _OtherPattern:
             return []
         body += [ast.If(case.guard, case.body, rest)] if case.guard else case.body
         rest = [ast.copy_location(ast.If(test, body, rest), case.pattern)]
@@ -64,4 +68,4 @@ def _test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.stmt]) -> 
             fields = [*(_item(call(getattr, kind, "__match_args__"), i) for i in range(len(parts))), *names]
             items = [_test(x, call(getattr, subject, n), bindings) for n, x in zip(fields, parts + named, strict=True)]
             return ast.BoolOp(ast.And(), [call(isinstance, subject, kind), *items])
-    raise NotImplementedError
+    raise _OtherPattern

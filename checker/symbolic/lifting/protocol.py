@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from precede.models import Message, Model, Packet, Signal, Step
@@ -16,6 +16,7 @@ from . import values as v
 from .algorithm import (
     CONTROL,
     DEST,
+    FIXED,
     ME,
     NUMBER,
     SENDER,
@@ -36,8 +37,6 @@ from .terms import PROCESS, RANK, Term
 from .values import Branch, Many, Outside, Row, Value
 
 SIGNAL, TURN = "signal", "a turn of the loop"
-FIXED = (RANK(ME), t.shifted(RANK(ME), -1), t.COUNT)
-"""The numbers that a state may hold for good."""
 FROM = t.variable("from", PROCESS)
 """The process that transmitted the signal, or the relayed copy, that ME takes."""
 OWN_COPIES = "a step transmits its own messages to their destinations, or passes on the message that it receives"
@@ -147,10 +146,6 @@ class MethodRun(Interpreter):
             if test.data == DEST and test.args[1:] == (NUMBER, *bound) and item is RANK(*bound):
                 return t.ONE
         return super()._len(value)
-
-    def _sorted(self, iterable: Value, /, *, key: Value = None, reverse: Value = None) -> Many:
-        found = super()._sorted(iterable, key=key, reverse=reverse)
-        return replace(found, branches=tuple(b._replace(ahead=None) for b in found.branches))
 
     def statement(self, node: ast.stmt) -> Flow:
         """Run one statement. An assignment may have `:=` in the parts that always run."""

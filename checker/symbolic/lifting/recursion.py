@@ -10,7 +10,8 @@ from precede.models import Signal
 from . import shapes
 from . import terms as t
 from . import values as v
-from .protocol import FIXED, Move
+from .algorithm import FIXED
+from .protocol import Move
 from .solver import valid
 from .terms import BOOL, INT, Symbol, Term
 from .values import Branch, Many, Outside, Row, Value

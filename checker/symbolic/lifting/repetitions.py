@@ -16,8 +16,8 @@ from types import FunctionType
 from . import scopes, shapes
 from . import terms as t
 from . import values as v
-from .algorithm import CONTROL, DEST, ME, STATE, located, place_of
-from .protocol import FIXED, SIGNAL, Handler, MethodRun, Move, Protocol
+from .algorithm import CONTROL, DEST, FIXED, ME, STATE, located, place_of
+from .protocol import SIGNAL, Handler, MethodRun, Move, Protocol
 from .queues import Choices
 from .recursion import (
     AS_THEY_ARE,

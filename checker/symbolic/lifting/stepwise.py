@@ -20,11 +20,11 @@ from precede.models import Model, Signal
 from . import scopes, shapes, variables
 from . import terms as t
 from . import values as v
-from .algorithm import CONTROL, ME, NUMBER, SENDER, STATE, located
+from .algorithm import CONTROL, FIXED, ME, NUMBER, SENDER, STATE, located
 from .loop_forms import body_with_test, normalised
 from .loops import changed_by, changed_in_place
 from .paths import Path, every_path
-from .protocol import FIXED, FROM, SIGNAL, TURN, Handler, MethodRun, Move, Protocol, moves_of, widen
+from .protocol import FROM, SIGNAL, TURN, Handler, MethodRun, Move, Protocol, moves_of, widen
 from .queues import Choices
 from .scopes import Once
 from .solver import valid

@@ -8,6 +8,7 @@ from itertools import product
 from typing import Any
 
 from . import terms as t
+from .groups import MEMBER
 from .terms import Term
 
 Values = dict[Term, int]
@@ -44,7 +45,7 @@ def _finder(unknown: frozenset[Term], wanted: tuple[Term, ...], test: Term, comp
         if x in unknown and unknown.isdisjoint(value.free):
             return _by_equation(x, compiled(value), rest([x]))
     for part in parts:
-        if part.op == "apply" and not unknown.isdisjoint(part.args):
+        if part.op == "apply" and part.data != MEMBER and not unknown.isdisjoint(part.args):  # MEMBER has no table
             return _by_table(part, unknown, rest(part.args))
     for part in parts:
         if part.op == "exists":
