@@ -100,7 +100,7 @@ def invariant_of(name):
 @pytest.mark.parametrize("name", MODELS)
 def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
     facts, counts = invariant_of(name), Counter()
-    attempts = {"ks": None, "jang": None, "ks-hardware": 3, "prs": 3, "bss-groups": None}.get(
+    attempts = {"ks": None, "jang": None, "ks-hardware": None, "prs": 3, "bss-groups": None}.get(
         name, 2
     )  # enough for the unchanged model
     monkeypatch.setattr(search, "ATTEMPTS", search.ATTEMPTS[:attempts])
