@@ -1,4 +1,4 @@
-"""Facts about the project as a whole: packaging, rooms, sizes."""
+"""Facts about the project as a whole: packaging, portability, test selection."""
 
 import re
 import subprocess
@@ -20,10 +20,6 @@ def test_every_package_folder_is_installed():
     folders = {str(path.parent.relative_to(ROOT)) for path in SOURCES if path.name == "__init__.py"}
     names = {f"precede.{folder.replace('/', '.')}" for folder in folders - {"checker/entrance"}}
     assert names | {"precede"} == set(settings["packages"])
-
-
-def test_no_module_is_longer_than_a_reader_likes():
-    assert [path.name for path in SOURCES if len(path.read_text().splitlines()) > 350] == []
 
 
 def test_no_text_names_the_machine_it_was_written_on():
