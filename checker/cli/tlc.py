@@ -46,7 +46,8 @@ tlc_options = apply_options(
                  help="No MODEL, but all runs of tla/manifest.toml, or those named: see `precede tlc --all --help`."),
     click.option("--scenario", type=click.Path(path_type=Path), hidden=True),
     click.option("--workers", type=click.IntRange(min=1), default=1, show_default=True, metavar="N",
-                 help="TLC's worker threads; with one its counterexample is a shortest one."),
+                 help="TLC's worker threads; with one its counterexample is a shortest one. The bundled TLC checks "
+                      "temporal properties with one."),
     click.option("--states", "compare_sets", is_flag=True,
                  help="Compare the two sets of states, one by one (small bounds)."),
     click.option("--temporal", is_flag=True,

@@ -26,7 +26,7 @@ from .endings import why_incomplete
 from .output import TlcOutput
 from .result import LIVENESS, Simulation, TlcResult
 from .symmetry import require_symmetry
-from .tools import find_jar, find_java
+from .tools import find_jar, find_java, supports_parallel_liveness
 
 MEGABYTE = 2**20
 GRAPH = ("-dump", "dot,actionlabels", "graph.dot")
@@ -61,7 +61,8 @@ def run_tlc(
     names formulas of CausalWorkload to be checked as well; `symmetry` takes states that differ in the names of
     processes only for one; `coverage` counts the steps of each action; `simulate` takes random walks instead of
     exploring everything, and leaves the result incomplete unless one of them finds a violation. Without `judge` TLC
-    looks at no invariant, not even TypeOK, and so explores the whole bound.
+    looks at no invariant, not even TypeOK, and so explores the whole bound. With `temporal`, a TLC as old as the
+    bundled one runs with one worker whatever `workers` says, because it can miss violations with more.
     Raises UsageError (no specification, or none of these readings and bounds), EnvironmentProblem (Java, jar, TLC's
     death, output that cannot be read), SpecificationError, ConfigurationError and ModelError (TLC refused or failed to
     evaluate the specification).
@@ -71,6 +72,8 @@ def run_tlc(
     if symmetry:
         require_symmetry(model, readings, bounds, settings, temporal)
     java, jar = find_java(), find_jar()
+    if temporal and not supports_parallel_liveness(jar):
+        workers = 1
     invariants = invariants_of(model, properties) if judge else ()
     try:
         with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import threading
 import time
+import zipfile
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -26,6 +27,7 @@ from precede.checker.errors import (
 from precede.checker.progress import Progress
 from precede.checker.tlc import child, run_tlc
 from precede.checker.tlc.configuration import configuration
+from precede.checker.tlc.result import LIVENESS
 from precede.checker.tlc.running import tlc_command
 
 BOUNDS = Bounds(processes=2, sends=1)
@@ -322,3 +324,18 @@ def test_a_specification_without_a_step_is_no_evidence(java):
     result = run()
     assert (result.verdict, result.exit_code, result.complete) == ("incomplete", 3, True)
     assert result.stopped == "nothing was judged: the specification allows no step"
+
+
+@pytest.mark.parametrize(
+    ("built", "temporal", "workers"),
+    [(None, (), 4), (None, (LIVENESS,), 1), ("unknown", (LIVENESS,), 1), ("2025-03-01", (LIVENESS,), 4)],
+)
+def test_an_old_tlc_checks_temporal_properties_with_one_worker(java, tmp_path, monkeypatch, built, temporal, workers):
+    java(said(STARTED, SUCCESS, TOTALS, DEPTH), f'echo "$@" > {tmp_path}/arguments')
+    monkeypatch.delenv("TLA2TOOLS_JAR", raising=False)
+    if built:
+        with zipfile.ZipFile(tmp_path / "other.jar", "w") as jar:
+            jar.writestr("META-INF/MANIFEST.MF", f"Implementation-Version: 2.0 {built}\r\n")
+        monkeypatch.setenv("TLA2TOOLS_JAR", str(tmp_path / "other.jar"))
+    assert run(workers=4, temporal=temporal).workers == workers
+    assert f"-workers {workers} " in (tmp_path / "arguments").read_text()
