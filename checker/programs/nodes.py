@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 from precede.models import Message, Packet, Signal
 
+from ..identity import identified_by_equality
 from .protocol import Reply
 
 Input = Message | Packet | Signal | None
@@ -32,6 +33,7 @@ class Body(NamedTuple):
         return json.loads(self.text, object_hook=lambda fields: dict(sorted(fields.items())))
 
 
+@identified_by_equality
 class Node:
     """A process after its last input, `event`, which was written as `line` and answered with `reply`.
 
@@ -86,6 +88,7 @@ class Node:
         return fields
 
 
+@identified_by_equality
 class MergingNode(Node):
     """A node that equals every other node of its process in which the program reports the same `state`."""
 

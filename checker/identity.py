@@ -1,0 +1,284 @@
+"""The identity of a model's values: same types and same structure, whatever `==` says.
+
+Python calls `1`, `True` and `1.0` equal, and two named tuples of different classes too, but a model can tell them
+apart. Every table, cache and comparison of states or packets therefore uses `freeze(value)` as its key.
+
+The canonical form of an int, str, bytes or None is the value itself. That of a tuple or frozenset is the tuple or
+frozenset of the forms of its items. Anything else becomes `(shape, *forms of its parts)`. No model holds a `Shape`, so
+forms are unambiguous. Forms refer to classes by object identity, and are valid in one process only.
+"""
+
+from __future__ import annotations
+
+import struct
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from enum import Enum
+from functools import cached_property
+from gc import get_referents
+from itertools import chain
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType, NoneType
+from typing import Any, TypeVar
+
+Value = TypeVar("Value")
+
+MAX_CACHED = 1 << 13
+"""The cache of canonical forms is emptied when it has this many entries."""
+
+ATOMS = frozenset({int, str, bytes, NoneType})
+"""The types whose `==` is identity."""
+
+_all_plain = (ATOMS | {tuple, frozenset}).issuperset
+
+
+class Shape:
+    """Splits the values of one class into parts, and builds them again without running the user's constructor."""
+
+    __slots__ = ("build", "is_mutable", "kind", "split")
+
+    def __init__(
+        self, kind: type, split: Callable[[Any], Sequence[Any]], build: Callable[[Any], Any], is_mutable: bool = False
+    ) -> None:
+        self.kind, self.split, self.build, self.is_mutable = kind, split, build, is_mutable
+
+    def __repr__(self) -> str:
+        return f"<{self.kind.__qualname__}>"
+
+
+def freeze(value: Any) -> Hashable:
+    """Return the canonical form of `value`: an immutable snapshot that equals the forms of identical values only.
+
+    The order of a dict counts, and that of a set does not. All attributes of an object count, except the results of
+    `cached_property`. Floats count by their bits. Classes, functions and enum members stand for themselves. The form
+    is a tree: it does not record that two parts are one object. Raises RecursionError for a cyclic value.
+    """
+    global _mutable_met
+    kind = type(value)
+    if kind in ATOMS:
+        return value  # type: ignore[no-any-return]
+    if kind is bool:
+        return _TRUE if value else _FALSE
+    address = id(value)
+    cached = _forms.get(address)
+    if cached is not None:
+        return cached[0]
+    met = _mutable_met
+    if kind is tuple or kind is frozenset:
+        shape, parts = None, value
+    else:
+        shape = _shapes.get(kind) or shape_of(kind)
+        if shape is _REFERENCE:
+            return shape, _Reference(value)
+        if shape is _OPAQUE:
+            return shape, value
+        if shape is _SET:
+            return freeze(frozenset(value))
+        if shape.is_mutable:
+            _mutable_met += 1
+        parts = shape.split(value)
+    level = parts
+    while _all_plain(map(type, level)):  # most values are their own form; this finds out with one pass in C per level
+        level = get_referents(*level)
+        if not level:
+            form = parts
+            break
+    else:
+        form = tuple([part if type(part) in ATOMS else freeze(part) for part in parts])
+        if kind is frozenset:
+            items = frozenset(form)
+            form = items if len(items) == len(form) else (_BAG, frozenset(Counter(form).items()))
+    if shape is not None:
+        form = (shape, *form)
+    if met == _mutable_met:
+        if len(_forms) >= MAX_CACHED:
+            _forms.clear()
+        _forms[address] = form, value
+    return form  # type: ignore[no-any-return]
+
+
+def thaw(form: Any) -> Any:
+    """Build a value whose canonical form is `form`. Its lists, dicts, sets and objects are new."""
+    if type(form) in ATOMS:
+        return form
+    if type(form) is frozenset or not form or type(form[0]) is not Shape:
+        return type(form)(map(thaw, form))
+    shape, *parts = form
+    return shape.build(parts if shape in (_REFERENCE, _OPAQUE, _BAG) else [thaw(part) for part in parts])
+
+
+def identical(first: Any, second: Any) -> bool:
+    """Return whether two values have the same types and structure."""
+    return first is second or freeze(first) == freeze(second)
+
+
+def distinct(values: Iterable[Value]) -> tuple[Value, ...]:
+    """Return the first of each group of identical values, in their order."""
+    found: dict[Hashable, Value] = {}
+    for value in values:
+        found.setdefault(freeze(value), value)
+    return tuple(found.values())
+
+
+def identified_by_equality(kind: type[Value]) -> type[Value]:
+    """Declare that `==` is the identity of a class of the checker, so that `freeze` does not look inside."""
+    _shapes[kind] = _OPAQUE
+    return kind
+
+
+def identified_as_frozenset(kind: type[Value]) -> type[Value]:
+    """Declare that a subclass of frozenset, with which the checker tests models, stands for a plain frozenset."""
+    _shapes[kind] = _SET
+    return kind
+
+
+def shape_of(kind: type) -> Shape:
+    """Return the shape of a class other than tuple, frozenset and the `ATOMS`."""
+    return _shapes.get(kind) or _shapes.setdefault(kind, _derive_shape(kind))
+
+
+def slots_of(kind: type) -> dict[str, Any]:
+    """Return the descriptors of the slots of a class and its bases, by name."""
+    members = (item for base in reversed(kind.__mro__) if "__slots__" in vars(base) for item in vars(base).items())
+    return {name: member for name, member in members if isinstance(member, MemberDescriptorType)}
+
+
+class _Reference:
+    """Stands for one object in a form, without calling its `__eq__` or `__hash__`."""
+
+    __slots__ = ("target",)
+
+    def __init__(self, target: Any) -> None:
+        self.target = target
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Reference) and self.target is other.target
+
+    def __hash__(self) -> int:
+        return id(self.target)
+
+
+class _Opaque:
+    """An object of an extension type that does not reveal its contents; its own `==` has to do."""
+
+    def __init__(self, target: Any) -> None:
+        self.target = target
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Opaque) and (self.target is other.target or bool(self.target == other.target))
+
+    def __hash__(self) -> int:
+        return hash(self.target) if isinstance(self.target, Hashable) else 0
+
+
+def _derive_shape(kind: type) -> Shape:
+    if kind is object or issubclass(kind, Enum | type | FunctionType | ModuleType):
+        return _REFERENCE
+    base: Any = next(base for base in kind.__mro__ if base in _CONTENTS or _is_extension(base))
+    if base not in _CONTENTS:
+        return Shape(kind, _reduce, _rebuild, is_mutable=True)
+    contents, arguments = _CONTENTS[base]
+    is_mutable = base.__hash__ is None
+
+    def create(parts: Sequence[Any]) -> Any:
+        if not is_mutable:
+            return base.__new__(kind, *arguments(parts))
+        value = base.__new__(kind)
+        base.__init__(value, *arguments(parts))
+        return value
+
+    slots, has_dict = slots_of(kind), bool(kind.__dictoffset__)
+    if not slots and not has_dict:
+        return Shape(kind, contents, create, is_mutable)
+    cached = {name for cls in kind.__mro__ for name, member in vars(cls).items() if isinstance(member, cached_property)}
+
+    def split(value: Any) -> Sequence[Any]:
+        attributes = value.__dict__ if has_dict else {}
+        if slots or cached:
+            attributes = {name: part for name, part in attributes.items() if name not in cached}
+            attributes |= {name: getattr(value, name) for name in slots if hasattr(value, name)}
+        names = sorted(attributes)
+        return ("\0".join(names), *map(attributes.get, names), *contents(value))
+
+    def build(parts: Sequence[Any]) -> Any:
+        names = parts[0].split("\0") if parts[0] else []
+        value = create(parts[1 + len(names) :])
+        for name, part in zip(names, parts[1:], strict=False):
+            if name in slots:
+                slots[name].__set__(value, part)
+            else:
+                vars(value)[name] = part
+        return value
+
+    return Shape(kind, split, build, is_mutable=True)
+
+
+def _is_extension(kind: type) -> bool:
+    """Return whether a class is written in C, so that attributes may not be all of its contents."""
+    is_native = kind.__flags__ & _IMMUTABLE_TYPE or isinstance(vars(kind).get("__new__"), BuiltinFunctionType)
+    return bool(is_native) and kind.__basicsize__ > object.__basicsize__
+
+
+def _reduce(value: Any) -> Sequence[Any]:
+    """Split an object of an extension type, such as a Decimal or a date, as `copy` does."""
+    try:
+        reduced = value.__reduce_ex__(4)
+    except TypeError:
+        return (_Opaque(value),)
+    if isinstance(reduced, str) or any(part is not None for part in reduced[3:]):
+        return (_Opaque(value),)
+    return (_Opaque(reduced[0]), *reduced[1:3], None)[:3]
+
+
+def _rebuild(parts: Sequence[Any]) -> Any:
+    if len(parts) == 1:
+        return parts[0].target
+    create, arguments, state = parts
+    value = create.target(*arguments)
+    if state is not None:
+        (value.__setstate__ if hasattr(value, "__setstate__") else vars(value).update)(state)
+    return value
+
+
+def _pairs(parts: Sequence[Any]) -> Iterable[tuple[Any, Any]]:
+    return zip(parts[::2], parts[1::2], strict=True)
+
+
+_IMMUTABLE_TYPE = 1 << 8
+_flatten = chain.from_iterable
+_CONTENTS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[Any], Sequence[Any]]]] = {
+    object: (lambda value: (), tuple),
+    bool: (lambda value: (int(value),), tuple),
+    int: (lambda value: (int.__int__(value),), tuple),
+    str: (lambda value: (str.__str__(value),), tuple),
+    bytes: (lambda value: (bytes(memoryview(value)),), tuple),
+    bytearray: (lambda value: (bytes(memoryview(value)),), tuple),
+    float: (lambda value: (struct.pack("d", value),), lambda parts: struct.unpack("d", parts[0])),
+    complex: (lambda value: (value.real, value.imag), tuple),
+    range: (lambda value: (value.start, value.stop, value.step), tuple),
+    tuple: (().__add__, lambda parts: (parts,)),
+    list: (list.copy, lambda parts: (parts,)),
+    frozenset: (lambda value: (frozenset(value),), tuple),
+    set: (lambda value: (frozenset(value),), tuple),
+    deque: (lambda value: (value.maxlen, *deque.__iter__(value)), lambda parts: (parts[1:], parts[0])),
+    dict: (lambda value: (*_flatten(dict.items(value)),), lambda parts: (_pairs(parts),)),
+    OrderedDict: (lambda value: (*_flatten(OrderedDict.items(value)),), lambda parts: (_pairs(parts),)),
+    defaultdict: (
+        lambda value: (value.default_factory, *_flatten(dict.items(value))),
+        lambda parts: (parts[0], _pairs(parts[1:])),
+    ),
+}
+"""For each built-in base class: the parts of a value, and the constructor's arguments for those parts."""
+
+_REFERENCE = Shape(_Reference, lambda value: (), lambda parts: parts[0].target)
+_OPAQUE = Shape(_Opaque, lambda value: (), lambda parts: parts[0])
+_SET = Shape(frozenset, lambda value: (frozenset(value),), lambda parts: parts[0])
+_BAG = Shape(Counter, tuple, lambda parts: frozenset(thaw(form) for form, count in parts[0] for _ in range(count)))
+"""A set with several identical items that `==` tells apart, such as two NaNs."""
+
+_shapes: dict[type, Shape] = {_Opaque: _OPAQUE}
+_FALSE, _TRUE = (shape_of(bool), 0), (shape_of(bool), 1)
+
+_forms: dict[int, tuple[Hashable, Any]] = {}
+"""The forms of recent deeply immutable values, by address. An entry holds its value, so the address stays taken."""
+_mutable_met = 0
+"""Counts the mutable objects frozen so far. A value is deeply immutable if freezing it leaves the count unchanged."""
