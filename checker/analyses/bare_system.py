@@ -9,6 +9,7 @@ from typing import NamedTuple
 from precede.models import Message, Packet, Signal, State, Step
 
 from ..calls import ModelCalls
+from ..identity import freeze, identical
 from ..result import Event, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
 from ..run import Run
 
@@ -65,8 +66,8 @@ class BareSystem:
         self.states: list[State] = []
         self.packets: list[Packet | Signal] = []
         self._rule = calls.channel_rule
-        self._state_index = cache(self._new_state)
-        self._in_transit = cache(self._new_packet)
+        self._state_indices: dict[object, int] = {}
+        self._packet_indices: dict[object, int] = {}
         self._on_send = cache(lambda state, message: self._effects(calls.send(self.states[state], message)))
         self._on_packet = cache(self._offer)
         self._by_itself = cache(lambda p, state: self._effects(calls.internal(p, self.states[state])))
@@ -127,7 +128,7 @@ class BareSystem:
         for event in events:
             if isinstance(event, Receipt):
                 packet = self.packets[event.transit.packet]
-                found = next(transit for transit in run.in_transit.values() if transit.packet == packet)
+                found = next(transit for transit in run.in_transit.values() if identical(transit.packet, packet))
                 place = run.place_of(found)
                 schedule.append(ReceiveEvent(packet.to, found.message, event.alternative, packet.sender, place))
             else:
@@ -158,10 +159,14 @@ class BareSystem:
             for step in steps
         )
 
-    def _new_state(self, state: State) -> int:
-        self.states.append(state)
-        return len(self.states) - 1
+    def _state_index(self, state: State) -> int:
+        index = self._state_indices.setdefault(freeze(state), len(self.states))
+        if index == len(self.states):
+            self.states.append(state)
+        return index
 
-    def _new_packet(self, packet: Packet | Signal) -> InTransit:
-        self.packets.append(packet)
-        return InTransit(packet.sender, packet.to, len(self.packets) - 1)
+    def _in_transit(self, packet: Packet | Signal) -> InTransit:
+        index = self._packet_indices.setdefault(freeze(packet), len(self.packets))
+        if index == len(self.packets):
+            self.packets.append(packet)
+        return InTransit(packet.sender, packet.to, index)

@@ -89,8 +89,8 @@ def measure_sizes(
     limits = limits or Limits()
     found = copies_in_transit(calls, bounds, limits, on_progress)
     counts, stopped = found.counts, found.stopped
-    packets = Counter({copy: count for copy, count in counts.items() if isinstance(copy, Packet)})
-    signals = Counter({copy: count for copy, count in counts.items() if isinstance(copy, Signal)})
+    packets = [(copy, count) for copy, count in counts if isinstance(copy, Packet)]
+    signals = [(copy, count) for copy, count in counts if isinstance(copy, Signal)]
     measured = _measured(calls.model, packets)
     largest = _largest(calls, bounds, measured, limits, on_progress) if stopped is None else None
     return Sizes(measured, _measured(calls.model, signals), largest, found.states, stopped, found.seconds)
@@ -120,7 +120,7 @@ def mean_size(
     Packets with different causal pasts count separately. Raises ModelError if the model fails.
     """
     found = copies_in_transit(calls, bounds, limits, on_progress)
-    packets = Counter({copy: count for copy, count in found.counts.items() if isinstance(copy, Packet)})
+    packets = [(copy, count) for copy, count in found.counts if isinstance(copy, Packet)]
     measured = _measured(calls.model, packets)
     units, sizes = (None if spread is None else spread.mean for spread in (measured.units, measured.bytes))
     return MeanSize(units, sizes), found.stopped
@@ -131,15 +131,15 @@ def as_json(sizes: Sizes) -> dict[str, Any]:
     return {"packets": asdict(sizes.packets), "signals": asdict(sizes.signals)}
 
 
-def _measured(model: Model, counts: Counter[Any]) -> Measured:
+def _measured(model: Model, counts: list[tuple[Any, int]]) -> Measured:
     units, sizes = (_spread(model, measure, counts) for measure in ("units", "bytes"))
-    return Measured(counts.total(), units, sizes)
+    return Measured(sum(count for _, count in counts), units, sizes)
 
 
-def _spread(model: Model, measure: str, counts: Counter[Any]) -> Spread | None:
+def _spread(model: Model, measure: str, counts: list[tuple[Any, int]]) -> Spread | None:
     """The spread of one measure; None where the model does not have it, or there is nothing to measure."""
     sizes: Counter[int] = Counter()
-    for copy, count in counts.items():
+    for copy, count in counts:
         size = size_of(model, measure, copy)
         if size is None:
             return None

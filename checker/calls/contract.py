@@ -9,6 +9,7 @@ from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, S
 
 from ..bounds import Bounds
 from ..errors import ModelError
+from ..identity import distinct
 from ..loading.user_code import one_line, raise_if_stop
 from .values import a, defect
 
@@ -160,7 +161,7 @@ class Contract:
             if not isinstance(joint.states, tuple) or len(joint.states) != len(states):
                 raise self._broken("joint must give exactly one new state for each process")
             self._require_hash("joint", joint)
-        return tuple(dict.fromkeys(answer))
+        return distinct(answer)
 
     def _distinct(self, method: str, steps: tuple[Step, ...]) -> tuple[Step, ...]:
         try:
@@ -169,7 +170,7 @@ class Contract:
             raise_if_stop(error)
             for step in steps:
                 self._require_hash(method, step)
-        return steps if len(steps) <= 1 else tuple(dict.fromkeys(steps))
+        return steps if len(steps) <= 1 else distinct(steps)
 
     def _require_hash(self, method: str, value: Any) -> None:
         try:

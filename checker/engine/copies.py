@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -28,7 +27,7 @@ class InTransit(NamedTuple):
     end, or None if the whole bound was explored.
     """
 
-    counts: Counter[Packet | Signal]
+    counts: list[tuple[Packet | Signal, int]]
     states: int
     stopped: str | None
     seconds: float
@@ -56,6 +55,6 @@ def copies_in_transit(
         reached = np.flatnonzero(packets.reached[: packets.size[0]])
         copies, numbers = np.unique(packets.copy[reached], return_counts=True)
         pairs = zip(copies.tolist(), numbers.tolist(), strict=True)
-        counts = Counter({space.model.copies[copy]: number for copy, number in pairs})
+        counts = [(space.model.copies[copy], number) for copy, number in pairs]
         stopped = None if search.complete else watch.reason or "interrupted"
         return InTransit(counts, search.states, stopped, watch.seconds)

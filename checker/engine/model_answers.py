@@ -13,6 +13,7 @@ from precede.models import Fact, Joint, Message, Packet, Signal, State, Step
 from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..errors import ModelError
+from ..identity import freeze
 from .arrays import Answers, Array, Facts, Messages, Pool, append, reserve
 from .local_steps import Copies
 from .successors import ALTERNATIVES
@@ -89,9 +90,9 @@ class ModelAnswers:
         self.most_alternatives = 1
         self.most_delivered = 1
         self.most_transmitted = 1
-        self._state_numbers: dict[State, int] = {}
-        self._copy_numbers: dict[Packet | Signal, int] = {}
-        self._message_numbers: dict[Message, int] = {}
+        self._state_numbers: dict[Hashable, int] = {}
+        self._copy_numbers: dict[Hashable, int] = {}
+        self._message_numbers: dict[Hashable, int] = {}
         self._set_numbers = {dests: number for number, dests in enumerate(sets)}
         self.answers = Answers(_none(), _none(), _none(), _none(), _none(), _none(), _none(), _size())
         self.copied = Pool(_none(), _size())
@@ -239,18 +240,16 @@ class ModelAnswers:
 
     def number_of_state(self, state: State) -> int:
         """The number of a model state."""
-        number = self._state_numbers.get(state)
-        if number is None:
-            number = self._state_numbers[state] = len(self.states)
+        number = self._state_numbers.setdefault(freeze(state), len(self.states))
+        if number == len(self.states):
             self.states.append(state)
             if self.judge_facts:
                 self._store_facts(self.state_facts, self.calls.facts_of_state(state))
         return number
 
     def _number_of_copy(self, packet: Packet | Signal) -> int:
-        number = self._copy_numbers.get(packet)
-        if number is None:
-            number = self._copy_numbers[packet] = len(self.copies)
+        number = self._copy_numbers.setdefault(freeze(packet), len(self.copies))
+        if number == len(self.copies):
             self.copies.append(packet)
             if self.judge_facts:
                 facts = self.calls.facts_of_packet(packet) if isinstance(packet, Packet) else ()
@@ -258,9 +257,8 @@ class ModelAnswers:
         return number
 
     def _number_of_message(self, message: Message) -> int:
-        number = self._message_numbers.get(message)
-        if number is None:
-            number = self._message_numbers[message] = len(self.messages)
+        number = self._message_numbers.setdefault(freeze(message), len(self.messages))
+        if number == len(self.messages):
             self.messages.append(message)
         return number
 
@@ -280,10 +278,10 @@ class ModelAnswers:
         facts.size[0] += 1
 
 
-def _forget(values: list[Value], numbers: dict[Value, int], begin: int) -> None:
+def _forget(values: list[Value], numbers: dict[Hashable, int], begin: int) -> None:
     """Forget the values with numbers from `begin` on."""
     for value in values[begin:]:
-        del numbers[value]
+        del numbers[freeze(value)]
     del values[begin:]
 
 

@@ -9,6 +9,7 @@ from precede.models import Step
 from ..calls import ModelCalls
 from ..engine.pasts import SEVERAL
 from ..engine.space import StateSpace
+from ..identity import freeze
 from ..properties import UserProperty
 
 FROM_SENDS = 4
@@ -38,10 +39,11 @@ class MergingSpace(StateSpace):
 def _merged(steps: Sequence[Step]) -> Sequence[Step]:
     if len(steps) < 2:
         return steps
-    masks: dict[Step, int] = {}
+    masks: dict[object, tuple[Step, int]] = {}
     for step in steps:
         if step.depends_on is None or step.depends_on >= SEVERAL.bit_length() - 1:
             return steps
-        outcome = step._replace(depends_on=None)
-        masks[outcome] = masks.get(outcome, SEVERAL) | 1 << step.depends_on
-    return [outcome._replace(depends_on=mask) for outcome, mask in masks.items()]
+        key = freeze(step.state), freeze(step.packets), freeze(step.delivered), step.name
+        outcome, mask = masks.get(key, (step, SEVERAL))
+        masks[key] = outcome, mask | 1 << step.depends_on
+    return [outcome._replace(depends_on=mask) for outcome, mask in masks.values()]

@@ -137,9 +137,9 @@ class _Graph:
             return bool(broken_at_end(run, property))
         known = self._inexact  # states and packets recur in many global states
         transits = [t for t in run.in_transit.values() if isinstance(t.packet, Packet) and t.packet.to not in run.down]
-        known.update({local: inexact_state(run, p) for p, local in run.locals.items() if local not in known})
-        known.update({t.content: inexact_packet(run, t) for t in transits if t.content not in known})
-        return any(known[local] for local in run.locals.values()) or any(known[t.content] for t in transits)
+        known.update({local.key: inexact_state(run, p) for p, local in run.locals.items() if local.key not in known})
+        known.update({t.key: inexact_packet(run, t) for t in transits if t.key not in known})
+        return any(known[local.key] for local in run.locals.values()) or any(known[t.key] for t in transits)
 
     def outlooks(self) -> list[int]:
         """NEVER only where every state that can follow was explored. Runs that go on for ever are not looked for."""

@@ -10,10 +10,11 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from precede.models import Message, Packet, Signal, State
+from precede.models import Message, State
 
 from ..event_text import name
 from ..history import MessageId
+from ..identity import freeze
 from ..programs.recording import recording_of
 from ..result import InternalEvent, ReceiveEvent, SendEvent, Witness
 from ..run import Run, StepTaken, Transit
@@ -97,18 +98,18 @@ class Recorder:
     def __init__(self, calls: WatchedCalls, pool: Pool) -> None:
         self.calls, self.pool = calls, pool
         self._texts = statement_texts(calls.model)
-        self._packets: dict[tuple[Packet | Signal, MessageId | None], int] = {}
+        self._packets: dict[tuple[object, MessageId | None], int] = {}
         self._waits: dict[tuple[State, int], int] = {}
         self._moves: dict[object, int] = {}
 
     def move(self, taken: StepTaken, before: Mapping[int, Local]) -> int:
         """The record of a step; `before` has the processes as they were before it."""
         packet = self._packet(taken.taken) if taken.taken else None
-        key = taken.event, packet, taken.deliveries, tuple(before[p] for p, _ in taken.states)
+        key = taken.event, packet, taken.deliveries, tuple(before[p].key for p, _ in taken.states)
         if key not in self._moves:
             step = record_step(self.calls.model, taken)
             for transit, recorded in zip(taken.transmitted, step.packets, strict=True):
-                self._packets[transit.packet, transit.message] = self.pool.packet(recorded)
+                self._packets[freeze(transit.packet), transit.message] = self.pool.packet(recorded)
             sent = next((t.sent for t in taken.transmitted if t.message == step.id), None) if step.is_send else None
             after = [name(m) for m in sorted(sent.must_precede())] if sent and self.calls.model.semantic else None
             ran = self._exchanges(taken, before) if self.calls.program else self._statements(self._ran(taken, before))
@@ -121,10 +122,10 @@ class Recorder:
         return self.pool.pending(waits, run.held())
 
     def _packet(self, transit: Transit) -> int:
-        return self._packets[transit.packet, transit.message]
+        return self._packets[freeze(transit.packet), transit.message]
 
     def _wait(self, state: State, transit: Transit) -> int:
-        key = state, self._packet(transit)
+        key = freeze(state), self._packet(transit)
         if key not in self._waits:
             ran = [one for one in self.calls.ran_in_receive(state, transit.packet) if one.waited]
             found = blockers(self.calls.model, state, transit.packet) if len(self._waits) < MOST_EXAMINED else []

@@ -9,10 +9,11 @@ from typing import Any, NamedTuple
 from precede.models import Message, Packet, Signal, State
 
 from ..calls import ModelCalls
+from ..identity import freeze
 from ..loading.labels import Statement
 
-Call = tuple[str, tuple[Any, ...]]
-"""A method of the model and its arguments."""
+Call = tuple[object, ...]
+"""A method of the model and the canonical forms of its arguments."""
 
 
 class Ran(NamedTuple):
@@ -36,7 +37,7 @@ class RememberedCalls(ModelCalls):
     def _call(self, method: str, checked: Callable[..., Any], *arguments: Any) -> Any:
         if self.program:  # it keeps its answers itself
             return super()._call(method, checked, *arguments)
-        key = method, arguments
+        key = method, *map(freeze, arguments)
         if key not in self._answers:
             self._answers[key] = super()._call(method, checked, *arguments)
             self._keep(key)
@@ -72,7 +73,7 @@ class WatchedCalls(RememberedCalls):
 
     def _ran(self, method: str, *arguments: Any) -> tuple[Ran, ...]:
         """The statements that a call ran, by label, in the paper's order."""
-        marks = self._left_by.get((method, arguments), b"")
+        marks = self._left_by.get((method, *map(freeze, arguments)), b"")
         if marks not in self._by_marks:
             self._by_marks[marks] = self._marked(marks)
         return self._by_marks[marks]

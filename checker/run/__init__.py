@@ -175,7 +175,7 @@ class Run(System):
         meant = [t for t in self.in_transit.values() if t.copy == (event.message, event.process)]
         if not meant:
             raise _impossible(label, "no such packet is in transit")
-        if len({t.content for t in meant}) > 1:
+        if len({t.key for t in meant}) > 1:
             raise _impossible(label, "several packets are meant: give the sender and the place")
         return meant[0]
 

@@ -12,6 +12,7 @@ from precede.models import Message, Packet, Signal, State, Step
 
 from ..errors import ModelError
 from ..history import MessageId, Past, Sent
+from ..identity import freeze
 
 Copy = tuple[MessageId | None, int]
 """(message, destination): what a packet in transit carries and where it goes; None for a signal."""
@@ -40,8 +41,13 @@ class Transit(NamedTuple):
 
     @property
     def content(self) -> Content:
-        """Everything but its number: what makes two packets equal."""
+        """Everything but its number."""
         return self.packet, self.sent
+
+    @property
+    def key(self) -> tuple[object, ...]:
+        """A hashable value that is equal for packets with identical contents only."""
+        return freeze(self.packet), self.sent
 
 
 class Local(NamedTuple):
@@ -54,6 +60,11 @@ class Local(NamedTuple):
     sent: int = 0
     earlier: int = 0
     down: bool = False
+
+    @property
+    def key(self) -> tuple[object, ...]:
+        """A hashable value that is equal for identical process states only."""
+        return freeze(self.state), *self[1:]
 
     def crashed(self) -> Local:
         """The process after a crash: what it knew and what had arrived is gone."""

@@ -18,7 +18,7 @@ from ..history import MessageId, Past
 from ..programs import Node
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from ..scenario import Scenario, must_be_delivered, must_have_arrived, next_dests
-from .local import Content, Copy, Local, Transit, after_receive, after_send
+from .local import Copy, Local, Transit, after_receive, after_send
 
 FAULTS = ("duplicate", "lose", "crash", "restart")
 
@@ -70,12 +70,12 @@ class System:
 
     def global_state(self) -> tuple[object, ...]:
         """A hashable value, equal for equal states: the numbers of packets left out, unordered channels as bags."""
-        contents = [transit.content for transit in self.in_transit.values()]
+        contents = [transit.key for transit in self.in_transit.values()]
         network: frozenset[tuple[object, object]] = frozenset(Counter(contents).items())
         if self._is_queued():
-            channels = {(packet.sender, packet.to) for packet, _ in contents}
-            network = frozenset((c, tuple(t.content for t in self.on_channel(*c))) for c in channels)
-        return tuple(self.locals.values()), network, tuple(self.faults.values())
+            channels = {(t.packet.sender, t.packet.to) for t in self.in_transit.values()}
+            network = frozenset((c, tuple(t.key for t in self.on_channel(*c))) for c in channels)
+        return tuple(local.key for local in self.locals.values()), network, tuple(self.faults.values())
 
     def on_channel(self, sender: int, to: int) -> list[Transit]:
         """What is in transit from `sender` to `to`, the oldest first."""
@@ -279,10 +279,10 @@ class System:
 
     def _distinct(self) -> Iterator[Transit]:
         """What is in transit, by destination and sender, the oldest first; of equal ones the oldest only."""
-        seen: set[Content] = set()
+        seen: set[object] = set()
         for transit in sorted(self.in_transit.values(), key=lambda t: (t.packet.to, t.packet.sender, t.number)):
-            if transit.content not in seen:
-                seen.add(transit.content)
+            if transit.key not in seen:
+                seen.add(transit.key)
                 yield transit
 
     def _offer(self, transit: Transit) -> tuple[Step, ...]:

@@ -56,7 +56,7 @@ class Loop:
             return
         self._always &= enabled
         if isinstance(taken.event, ReceiveEvent) and taken.taken is not None:
-            self._done.add(taken.taken.content)
+            self._done.add(taken.taken.key)
         elif isinstance(taken.event, InternalEvent):
             self._done.add(taken.event.process)
         elif isinstance(taken.event, JointEvent):
@@ -70,7 +70,7 @@ class Loop:
 
 
 def _duties(run: Run) -> Iterator[Duty]:
-    yield from (transit.content for transit in run.in_transit.values() if run.receivable(transit))
+    yield from (transit.key for transit in run.in_transit.values() if run.receivable(transit))
     yield from (event.process for event in run.enabled_internals())
     if run.scenario is not None:
         yield from (event for event in run.enabled_sends() if isinstance(event, SendEvent))

@@ -7,6 +7,7 @@ from typing import Any
 
 from ..bounds import Bounds
 from ..calls import ModelCalls
+from ..identity import freeze
 from ..loading import LoadedModel
 
 MOST_ANSWERS = 400_000
@@ -30,7 +31,7 @@ class RememberedCalls(ModelCalls):
     def _call(self, method: str, checked: Callable[..., Any], *arguments: Any) -> Any:
         if self.program:  # it keeps its own answers
             return super()._call(method, checked, *arguments)
-        key = method, arguments
+        key = method, *map(freeze, arguments)
         known = self._answers.get(key)
         if known is None:
             answer = super()._call(method, checked, *arguments)
