@@ -7,6 +7,8 @@ import json
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
+from functools import partial
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -103,20 +105,52 @@ AT_RISK = ("Delivery", "Integrity")
 
 
 def select_properties(
-    specs: Sequence[str | Callable[..., bool]], model: Model, name: str | None = None, *, faulty: bool = False
+    specs: Sequence[str | Callable[..., bool]],
+    model: Model,
+    name: str | None = None,
+    *,
+    faulty: bool = False,
+    beside: Sequence[str | UserProperty] = (),
 ) -> tuple[str | UserProperty, ...]:
     """The properties `specs`: built-in names, claims such as C-KS-L1, path/to/file.py:function, or functions. Without
     any: what the model claims, and where runs are `faulty` also what faults put at risk. `name` is the model's own.
+
+    Different properties get different names, also from the properties `beside` them, since results are keyed by name.
 
     Raises UsageError (no such property) or SpecificationError (what is there cannot be a property).
     """
     if not specs:
         return tuple(dict.fromkeys((*_claims(model), *(AT_RISK if faulty else ()))))
-    chosen = tuple(
-        _claimed(spec, name) or _select(spec) if isinstance(spec, str) else _own(spec.__name__, spec.__name__, spec)
-        for spec in dict.fromkeys(specs)
-    )
+    named = {spec: _claimed(spec, name) or _select(spec) for spec in specs if isinstance(spec, str)}
+    found: dict[str, str | UserProperty] = {}
+    for spec in specs:
+        others = (*beside, *named.values(), *found.values())
+        item = named[spec] if isinstance(spec, str) else _name_function(spec, others)
+        found.setdefault(name_of(item), item)
+    chosen = tuple(found.values())
     return tuple(map(_for_program, chosen)) if isinstance(model, Program) else chosen
+
+
+def unwrap_partial(function: Any) -> tuple[Any, tuple[Any, ...], dict[str, Any]]:
+    """Return the function inside any `functools.partial`, with the positional and keyword arguments bound to it."""
+    if type(function) is not partial:
+        return function, (), {}
+    inner, args, keywords = unwrap_partial(function.func)
+    return inner, (*args, *function.args), keywords | function.keywords
+
+
+def _name_function(function: Callable[..., bool], others: Sequence[str | UserProperty]) -> UserProperty:
+    """Return a function as a property, under a name that no other property has."""
+    from .claims import CLAIMS
+
+    for other in others:
+        if isinstance(other, UserProperty) and other.function is function:
+            return other
+    inner = unwrap_partial(function)[0]
+    base = str(getattr(function, "__name__", getattr(inner, "__name__", type(inner).__name__)))
+    taken = {*NAMES, *CLAIMS, *map(name_of, others)}
+    names = (base if number == 1 else f"{base}#{number}" for number in count(1))
+    return _own(next(name for name in names if name not in taken), base, function)
 
 
 def _for_program(item: str | UserProperty) -> str | UserProperty:
@@ -186,18 +220,24 @@ def _load(spec: str, path: str, name: str) -> UserProperty:
 
 
 def _own(spec: str, where: str, function: Callable[..., Any]) -> UserProperty:
-    """A user's function as a property, if it is a plain one."""
-    if not inspect.isfunction(function) or inspect.iscoroutinefunction(function):
+    """A user's function as a property, if it is a plain one or a partial of one."""
+    inner = unwrap_partial(function)[0]
+    if not inspect.isfunction(inner) or inspect.iscoroutinefunction(inner):
         name = where.rpartition(" ")[2]
         raise SpecificationError(f"{where} is not a plain function: write `def {name}(state, past)`, or see the README")
     kind, needs = _kind(spec, function)
-    words = " ".join((inspect.getdoc(function) or "").split("\n\n")[0].split())
+    words = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
     return UserProperty(spec, kind, needs, _guarded(spec, function), words=words, function=function)
 
 
 def _kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[str]]:
     """The kind of a property, inferred from its parameter names, and the parameters that the checker must pass."""
-    parameters = inspect.signature(function).parameters.values()
+    inner, args, keywords = unwrap_partial(function)
+    try:
+        signature = inspect.signature(partial(inner, *args, **keywords))
+    except ValueError:
+        raise SpecificationError(f"{spec}: the partial binds arguments that its function does not take") from None
+    parameters = [p for p in signature.parameters.values() if p.name not in keywords]
     fixed = {p.name for p in parameters if p.kind in (p.POSITIONAL_ONLY, p.VAR_POSITIONAL, p.VAR_KEYWORD)}
     known = {name for names in KINDS.values() for name in names}
     unknown = sorted(fixed | {p.name for p in parameters if p.default is p.empty and p.name not in known})
@@ -219,7 +259,7 @@ def _kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[str]]
 
 
 def _guarded(spec: str, function: Callable[..., Any]) -> Callable[..., bool]:
-    file = function.__code__.co_filename
+    file = unwrap_partial(function)[0].__code__.co_filename
 
     @calls_user_code
     def judge(**values: Any) -> bool:
