@@ -1,0 +1,97 @@
+"""The files and folders that release 90b4871 wrote still open, and its commands keep their flags."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from precede.checker.cli import cli, run
+
+SAMPLES = Path(__file__).parent / "released" / "90b4871"
+
+
+@pytest.fixture(autouse=True)
+def in_copy_of_samples(tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(SAMPLES, tmp_path / "samples"))
+
+
+def run_for_json(*arguments):
+    run([*arguments, "--json", "new.json"])
+    return json.loads(Path("new.json").read_text())
+
+
+def find_changed_fields(old, new, name=""):
+    """Return the names of the old fields with another value. A missing field raises KeyError."""
+    if isinstance(old, dict):
+        return set().union(*(find_changed_fields(old[key], new[key], key) for key in old))
+    if isinstance(old, list) and len(old) == len(new):
+        return set().union(*(find_changed_fields(a, b, name) for a, b in zip(old, new, strict=True)))
+    return set() if old == new else {name}
+
+
+def test_every_command_keeps_its_flags():
+    for line in Path("flags.txt").read_text().splitlines():
+        names, _, flags = line.partition(":")
+        command = cli
+        for name in names.split()[1:]:
+            command = command.get_command(None, name)
+        assert set(flags.split()) <= {flag for each in command.params for flag in each.opts + each.secondary_opts}, (
+            names
+        )
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [["trace.json"], ["restart-trace.json"], ["program-trace.json", "--program", f"{sys.executable} eager.py"]],
+)
+def test_a_trace_replays_to_its_violation(arguments, capsys):
+    assert run(["trace", "replay", *arguments]) == 0
+    assert "is still violated" in capsys.readouterr().out
+
+
+def test_an_exported_program_runs_without_a_warning():
+    process = subprocess.run([sys.executable, "exported.txt"], capture_output=True, text=True)
+    assert (process.returncode, process.stderr) == (0, "") and "4 receive 2.1 at 3" in process.stdout
+
+
+@pytest.mark.parametrize(
+    ("file", "command"),
+    [
+        ("result.json", "check rst --reading RST-1b --sends 2"),
+        ("theorem.json", "prove bss"),
+        ("silence.json", "check cykas --silence 2"),
+        ("comparison.json", "study compare rst ks --processes 3 --seeds 1 --measured 20 --warmup 5"),
+    ],
+)
+def test_a_result_keeps_its_fields_and_values(file, command):
+    changed = find_changed_fields(json.loads(Path(file).read_text()), run_for_json(*command.split()))
+    assert changed <= {"tool", "seconds", "peak_memory_bytes", "note", "notes"}
+
+
+def test_an_exploration_answers_queries():
+    assert run_for_json("query", "explore", "select count(*) from states")["rows"] == [[484]]
+
+
+@pytest.mark.parametrize("folder", ["explore", "explore-stopped"])
+def test_an_exploration_resumes(folder):
+    result = run_for_json("explore", "ks", "--sends", "2", "--out", folder)
+    assert (result["verdict"], result["distinct_states"]) == ("holds", 484)
+
+
+def test_a_study_prints_its_figures(capsys):
+    run(["study", "claims", "study"])
+    assert "50 2,500.0 1,096.8 128.9 2,500.0 1,399.2 57.3" in " ".join(capsys.readouterr().out.split())
+
+
+def test_an_audit_reuses_its_folder():
+    manifest = json.loads(Path("audit/audit.json").read_text())
+    log = manifest["logs"][0]  # an audit recognises its log by absolute path and modification time
+    log["path"] = str(Path(log["path"]).resolve())
+    os.utime(log["path"], ns=(log["changed"], log["changed"]))
+    Path("audit/audit.json").write_text(json.dumps(manifest))
+    result = run_for_json("audit", "log.ndjson", "--out", "audit")
+    assert (result["verdict"], result["events_total"], result["taken_from_out"]) == ("fifo", 5, 1)
