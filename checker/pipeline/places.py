@@ -64,7 +64,7 @@ def move(source: Place, target: Any) -> None:
 
 def source_of(file: Place) -> Any:
     """A file in a form that the readers of PyArrow take. Raises OSError."""
-    return file.reader() if isinstance(file, HdfsPath) else file
+    return file.reader() if isinstance(file, HdfsPath) else file.absolute()  # PyArrow takes a:b for a URI
 
 
 @contextmanager
@@ -76,7 +76,7 @@ def whole_file(target: Place) -> Iterator[Path]:
             with Path(folder, target.name).open("rb") as written:
                 target.write_from(written)
         return
-    unfinished = target.with_name(f".{uuid.uuid4().hex}.unfinished")
+    unfinished = target.absolute().with_name(f".{uuid.uuid4().hex}.unfinished")
     try:
         yield unfinished
         os.replace(unfinished, target)

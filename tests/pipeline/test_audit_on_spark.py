@@ -12,7 +12,7 @@ import pytest
 
 from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem
-from precede.checker.pipeline.audit import generating, on_spark, running
+from precede.checker.pipeline.audit import generating, on_spark, running, splits
 from precede.checker.pipeline.audit.running import Request
 from precede.checker.pipeline.audit.sources import Reading
 
@@ -43,11 +43,7 @@ def answer(logs, out=None, **more):
 def test_two_workers_give_the_answer_of_one_process(logs, tmp_path, monkeypatch):
     here, documents = answer(logs)
     assert here.engine == "one process" and here.exit_code == 12
-    splits = on_spark.SETTINGS | {
-        "spark.sql.files.maxPartitionBytes": "40000",
-        "spark.sql.files.openCostInBytes": "1000",
-    }
-    monkeypatch.setattr(on_spark, "SETTINGS", splits)
+    monkeypatch.setattr(splits, "SPLIT_BYTES", 40000)
     monkeypatch.setattr(on_spark, "LARGEST", 800)  # so that the largest is taken out and judged here
     monkeypatch.setattr(on_spark, "BATCH", 5)
     memory = 2**30

@@ -108,6 +108,8 @@ class Account:
                 f"{name}: half of the lines or more were passed over; describe their events with --field or --parser, "
                 "or remove them if they are none"
             )
+        elif not self.events + self.broken:
+            yield f"{name}: no event was read from this file; leave it out if it is no log"
         if self.unknown:
             yield (
                 f"{name}: unknown words for what happens to a message: {listed(self.unknown)}; say what they mean "
@@ -202,5 +204,6 @@ class Survey:
 
     def doubts(self) -> list[str]:
         """Why no all-clear can rest on these logs, each with what to do."""
-        own = [doubt for account in self.accounts for doubt in account.doubts()]
+        read = [account for account in self.accounts if account.log.path not in self.reading.left_out]
+        own = [doubt for account in read for doubt in account.doubts()]
         return [*own, *lone_processes(self.accounts, self.joined), *self.reading.doubts]

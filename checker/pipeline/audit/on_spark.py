@@ -7,14 +7,12 @@ and handed over.
 
 from __future__ import annotations
 
-import posixpath
 import tempfile
 import uuid
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
-from urllib.parse import quote, unquote, urlparse
 
 import numpy as np
 import pyarrow as pa
@@ -22,18 +20,15 @@ import pyarrow.compute as pc
 from pyarrow import parquet
 
 from ...errors import EnvironmentProblem
-from ...files import WINDOWS_BYTES
 from ...version import TOOL
 from ..places import SHARED, Place, entries, remove, source_of
 from ..session import spark_session
 from ..workers import check_version, in_one_line, warning_without_workers
 from .accounts import COLUMNS, Survey
 from .auditing import LONG, Wanted, audit
-from .readers import ndjson
-from .readers.detection import NDJSON, PARQUET
-from .readers.encodings import is_plain
-from .readers.records import normalised
+from .readers.detection import NDJSON
 from .sources import Log, Reading, nothing_read, read_usable
+from .splits import Split, count_lines, number_lines, pack, read_split, split_log
 from .store import READING
 from .tables import EVENTS, PARTS, PASSED
 
@@ -43,8 +38,6 @@ if TYPE_CHECKING:
 LARGEST = 2_000_000
 BATCH_EVENTS = 8_000_000
 BATCH = 5000
-MOST_OF_READ = 500
-"""Parquet logs that one plan reads."""
 SETTINGS = {
     "spark.sql.execution.arrow.maxRecordsPerBatch": "100000",
     "spark.sql.shuffle.partitions": "16",
@@ -116,7 +109,8 @@ def _audited(
     progress("Spark reads the logs")
     stored = _stored(_all_events(spark, survey.logs, survey.reading), folder)
     wanted = wanted._replace(doubted=survey.count(_read(stored, COLUMNS)))
-    events = spark.read.parquet(_escaped(folder)).where(f"kind != {PASSED}")
+    reader = spark.read.option("__globPaths__", "false")  # --out may have brackets and colons in its name
+    events = reader.parquet(_uri(folder)).where(f"kind != {PASSED}")
     if survey.joined:
         events = events.replace(list(survey.joined), list(survey.joined.values()), ["execution"])
     counts = [(row["execution"], row["count"]) for row in events.groupBy("execution").count().collect()]
@@ -178,110 +172,34 @@ def _sorted(table: pa.Table) -> pa.Table:
 
 def _all_events(spark: SparkSession, logs: Sequence[Log], reading: Reading) -> DataFrame:
     """The EVENTS of all logs."""
-    lines = [log for log in logs if log.format == NDJSON and is_plain(log.path)]
-    parts = [_ndjson(spark, lines)] if lines else []
-    parts += [_parquet(spark, log) for log in logs if log.format == PARQUET]
-    split = {log.number for log in lines}
-    here = [
-        table
-        for log in logs
-        if log.format != PARQUET and log.number not in split
-        for table in read_usable(log, reading)
-    ]
-    if here:
+    splits = [split for log in logs if log.path not in reading.piped for split in split_log(log)]
+    parts = [_read_splits(spark, splits)] if splits else []
+    distributed = {split.log.number for split in splits}
+    if here := [table for log in logs if log.number not in distributed for table in read_usable(log, reading)]:
         parts.append(spark.createDataFrame(pa.concat_tables(here)).select(*EVENTS.names))
-    if len(parts) > MOST_OF_READ:
-        raise EnvironmentProblem(f"more than {MOST_OF_READ} Parquet logs: put them into fewer files")
     if not parts:
         raise nothing_read(reading)
-    whole = parts[0]
-    for part in parts[1:]:
-        whole = whole.unionByName(part)
-    return whole
+    return parts[0].unionByName(parts[1]) if len(parts) > 1 else parts[0]
 
 
-def _ndjson(spark: SparkSession, logs: Sequence[Log]) -> DataFrame:
-    """Lines by Spark's own reader. The number of a line is its place in its split of the file, and the lines of the
-    splits before it, which are counted first."""
-    from pyspark.sql import functions as F
+def _read_splits(spark: SparkSession, splits: list[Split]) -> DataFrame:
+    """Return the EVENTS of the splits, read by the workers. If a text has several splits, a first job counts lines."""
     from pyspark.sql.pandas.types import from_arrow_schema
 
-    text = (
-        spark.read.option("lineSep", "\n")
-        .text([_escaped(log.place) for log in logs])
-        .select(
-            F.col("value").cast("binary").alias("value"),
-            F.col("_metadata.file_path").alias("path"),
-            F.col("_metadata.file_block_start").alias("start"),
-        )
-    )
-    counts: dict[str, list[tuple[int, int]]] = {}
-    for row in text.groupBy("path", "start").count().collect():
-        counts.setdefault(row["path"], []).append((row["start"], row["count"]))
-    first: dict[tuple[str, int], int] = {}
-    for path, splits in counts.items():
-        line = 1
-        for start, count in sorted(splits):
-            first[path, start] = line
-            line += count
-    numbers = {_key(quote(_uri(log.place), safe=":/")): (log.form.layout, log.number, log.default) for log in logs}
+    tasks = list(pack([split.size for split in splits]))
+    if any(split.extent.start and split.log.format == NDJSON for split in splits):
+        counts = spark.sparkContext.parallelize(splits, len(tasks)).map(count_lines).collect()
+        splits = list(number_lines(splits, counts))
 
-    def parse(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
-        passed: dict[tuple[str, int], int] = {}
-        for batch in batches:
-            for path, start, values in _runs(batch):
-                layout, number, default = numbers[_key(path)]
-                line = first[path, start] + passed.get((path, start), 0)
-                passed[path, start] = passed.get((path, start), 0) + len(values)
-                data = b"\n".join(value.as_py() for value in values) + b"\n"
-                block = data.decode("utf-8-sig", WINDOWS_BYTES)
-                yield from ndjson.parse(block, line, layout, number, default).combine_chunks().to_batches()
+    def read(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
+        check_version(TOOL)
+        for index in (index for batch in batches for task in batch["id"].to_pylist() for index in tasks[task]):
+            for table in read_split(splits[index]):
+                yield from table.combine_chunks().to_batches()
 
-    return text.mapInArrow(parse, from_arrow_schema(EVENTS))
-
-
-def _runs(batch: pa.RecordBatch) -> Iterator[tuple[str, int, pa.Array]]:
-    """The parts of a batch that come from one split of one file."""
-    path, start = batch.column("path").dictionary_encode(), batch.column("start").to_numpy()
-    codes = path.indices.to_numpy()
-    cuts = np.flatnonzero((np.diff(codes) != 0) | (np.diff(start) != 0)) + 1
-    for begin, end in zip([0, *cuts], [*cuts, batch.num_rows], strict=True):
-        if end > begin:
-            values = batch.column("value").slice(begin, end - begin)
-            yield path.dictionary[int(codes[begin])].as_py(), int(start[begin]), values
-
-
-def _parquet(spark: SparkSession, log: Log) -> DataFrame:
-    from pyspark.sql import functions as F
-    from pyspark.sql.pandas.types import from_arrow_schema
-
-    schema = parquet.read_schema(log.path)
-    layout = log.form.layout
-    wanted = [f"`{name.replace('`', '``')}`" for name in layout.names if name in schema.names]
-    row = F.col("_metadata.row_index").alias("row")
-    found = spark.read.parquet(_escaped(log.place)).select(*wanted, row)
-    number, default = log.number, log.default
-
-    def normalise(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
-        for batch in batches:
-            table = pa.Table.from_batches([batch])
-            lines = table["row"].to_numpy() + 1
-            yield from (normalised(table, lines, number, default, layout).combine_chunks().to_batches())
-
-    return found.mapInArrow(normalise, from_arrow_schema(EVENTS))
+    return spark.range(len(tasks), numPartitions=len(tasks)).mapInArrow(read, from_arrow_schema(EVENTS))
 
 
 def _uri(place: Place) -> str:
     """A place with its file system, since a cluster may have another one as its default."""
     return f"file://{place.absolute()}" if isinstance(place, Path) else str(place)
-
-
-def _escaped(place: Place) -> str:
-    """A place for Spark's readers, which take some characters for patterns."""
-    return "".join(f"\\{c}" if c in "*?[]{}\\" else c for c in _uri(place))
-
-
-def _key(uri: str) -> tuple[str, str]:
-    """The scheme and the path of a URI, however Spark spells it."""
-    parts = urlparse(uri)
-    return parts.scheme, posixpath.normpath(unquote(parts.path))

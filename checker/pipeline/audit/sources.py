@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -27,6 +28,8 @@ MOST_LOGS = 100_000
 LOG_SUFFIXES = {".log", ".ndjson", ".jsonl", ".json", ".csv", ".tsv", ".parquet", ".gz", ".txt", ".out"}
 NO_LOGS = {".md", ".py", ".go", ".java", ".sh", ".html", ".svg", ".png", ".planted", ".yml", ".yaml", ".toml"}
 """Files of a folder that are not read, since a manual or a program may well have lines that look like events."""
+SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
+APPLE_DOUBLE = b"\0\5\x16\7"
 
 
 @dataclass(frozen=True)
@@ -74,7 +77,7 @@ def find_logs(paths: Sequence[Path], reading: Reading) -> list[Log]:
     files: dict[Path, bool] = {}  # whether it was found in a folder
     for path in paths:
         if path.is_dir():
-            inside = sorted(p for p in path.rglob("*") if p.is_file() and p.name[0] not in "._" and p.stat().st_size)
+            inside = sorted(p for p in path.rglob("*") if p.is_file() and p.stat().st_size and not _is_sidecar(p))
             if not inside:
                 raise EnvironmentProblem(f"{path}: a folder without logs")
             files |= dict.fromkeys(inside, True) | files
@@ -94,12 +97,24 @@ def find_logs(paths: Sequence[Path], reading: Reading) -> list[Log]:
             if len(files) > 1 and form.layout.missing == ["process"]:
                 own = path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
                 form = replace(form, layout=replace(form.layout, process=own))
+            if is_inside and path.name[0] in "._" and len(form.layout.missing) > 1:
+                raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
             original = reading.fetched.get(path)
             default = reading.together or (path.name if names[path.name] == 1 else str(original or path))
             logs.append(Log(path, len(logs), form, default, is_inside, original))
     if not logs:
         raise nothing_read(reading)
     return logs
+
+
+def _is_sidecar(path: Path) -> bool:
+    """Return whether a file is metadata that Hadoop, macOS or an editor keeps beside other files."""
+    if SIDECAR.fullmatch(path.name):
+        return True
+    if path.name.startswith("._"):
+        with suppress(OSError), path.open("rb") as file:
+            return file.read(4) == APPLE_DOUBLE
+    return False
 
 
 def nothing_read(reading: Reading) -> EnvironmentProblem:
@@ -120,6 +135,7 @@ def _reading(path: Path, is_inside: bool, reading: Reading) -> Iterator[None]:
     except EnvironmentProblem as problem:
         if not is_inside:
             raise
+        reading.left_out.add(path)
         said = str(problem).replace(str(path), reading.name(path))
         is_log = LOG_SUFFIXES.intersection(path.suffixes) and path.stem.lower() not in ("readme", "license", "notes")
         (reading.doubts if is_log else reading.notes).append(f"left out: {said}")

@@ -12,6 +12,7 @@ import pyarrow as pa
 from pyarrow import parquet
 
 from ....errors import EnvironmentProblem
+from ...places import Place, source_of
 from ..tables import EVENTS
 from .fields import Layout, Record
 from .records import normalised
@@ -27,9 +28,9 @@ def is_parquet(path: Path) -> bool:
 
 
 @contextmanager
-def _opened(path: Path) -> Iterator[parquet.ParquetFile]:
+def _opened(path: Place) -> Iterator[parquet.ParquetFile]:
     try:
-        with parquet.ParquetFile(path) as source:
+        with parquet.ParquetFile(source_of(path)) as source:
             yield source
     except (pa.ArrowException, OSError, ValueError, OverflowError) as error:
         raise EnvironmentProblem(f"{path}: not a Parquet file that can be read: {str(error).splitlines()[0]}") from None
@@ -52,12 +53,22 @@ def _value(value: Any, is_map: bool) -> Any:
 
 def read(path: Path, layout: Layout, file: int, default: str) -> pa.Table:
     """The EVENTS of a Parquet file. Raises EnvironmentProblem."""
-    tables, row = [EVENTS.empty_table()], 1
+    return pa.concat_tables([EVENTS.empty_table(), *read_row_groups(path, None, layout, file, default)])
+
+
+def row_group_sizes(path: Path) -> list[int]:
+    """Return the uncompressed size of each row group in bytes. Raises EnvironmentProblem."""
     with _opened(path) as source:
+        return [source.metadata.row_group(group).total_byte_size for group in range(source.num_row_groups)]
+
+
+def read_row_groups(path: Place, groups: range | None, layout: Layout, file: int, default: str) -> Iterator[pa.Table]:
+    """Yield the EVENTS of consecutive row groups (None: of all). Raises EnvironmentProblem."""
+    with _opened(path) as source:
+        row = 1 + sum(source.metadata.row_group(group).num_rows for group in range(groups.start if groups else 0))
         wanted = [name for name in layout.names if name in source.schema_arrow.names] or source.schema_arrow.names[:1]
-        for batch in source.iter_batches(MOST_ROWS, columns=wanted):
+        for batch in source.iter_batches(MOST_ROWS, row_groups=groups, columns=wanted):
             table = pa.Table.from_batches([batch])
             table.validate(full=True)  # texts from outside may hold anything
-            tables.append(normalised(table, np.arange(row, row + table.num_rows), file, default, layout))
+            yield normalised(table, np.arange(row, row + table.num_rows), file, default, layout)
             row += table.num_rows
-    return pa.concat_tables(tables)

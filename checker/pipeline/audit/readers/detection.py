@@ -46,6 +46,8 @@ class Reading:
     """Temporary copies of standard input and of pipes."""
     fetched: dict[Path, HdfsPath] = field(default_factory=dict)
     """Temporary copies of logs on HDFS, with their originals."""
+    left_out: set[Path] = field(default_factory=set)
+    """The files that `notes` and `doubts` name."""
 
     def name(self, path: Path) -> str:
         """What the report calls a log."""

@@ -6,7 +6,7 @@ import gzip
 import io
 import re
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 from pathlib import Path
 
@@ -93,8 +93,14 @@ class LineBuffer:
 
 def blocks(path: Path) -> Iterator[Line]:
     """Whole lines of a log in blocks, each block with the number of its first line."""
+    return cut_into_blocks(pieces(path))
+
+
+def cut_into_blocks(texts: Iterable[str], first_line: int = 1) -> Iterator[Line]:
+    """Regroup consecutive pieces of text into blocks of whole lines, each with the number of its first line."""
     buffer = LineBuffer()
-    yield from map(buffer.add, pieces(path))
+    buffer.line = first_line
+    yield from map(buffer.add, texts)
     yield buffer.add("\n")
 
 

@@ -1,0 +1,74 @@
+"""An audit reads the same events with and without Spark, whatever the files are called."""
+
+import shutil
+from contextlib import nullcontext
+from pathlib import Path
+
+import pyarrow as pa
+import pytest
+from pyarrow import parquet
+
+from precede.checker.pipeline.audit import on_spark, running, splits
+from precede.checker.pipeline.audit.report import document_of
+from precede.checker.pipeline.audit.sources import Reading, find_logs, read_log
+
+CASES = Path(__file__).parents[1] / "cases" / "spark"
+GOOD, BAD, PANDAS = CASES / "good.ndjson", CASES / "_bad.ndjson", CASES / "pandas.parquet"
+NAMES = (
+    "_{}",
+    ".{}",
+    "._{}",
+    "app-10:00:00.{}",
+    "[a] {{b,c}}*?\\.{}",
+    "a%20b#+é.{}",
+    "{}.gz",
+    "{}._COPYING_",
+    "_k=v/{}",
+)
+
+
+def audit(*paths, **options):
+    return document_of(running.run(running.Request(paths, Reading(), **options), lambda text: None))
+
+
+def test_spark_gives_the_local_answer_for_any_file_name_and_nanosecond_times(spark, tmp_path, monkeypatch):
+    monkeypatch.setattr(on_spark, "spark_session", lambda *_: nullcontext(spark))
+    monkeypatch.chdir(tmp_path)
+    Path("_k=v").mkdir()
+    copies = [Path(shutil.copy(log, name.format(f"x{log.suffix}"))) for log in (BAD, PANDAS) for name in NAMES]
+    here = audit(GOOD, BAD, PANDAS, *copies)
+    assert (here["exit_code"], here["verdicts"]["fifo"]) == (12, 2 + len(copies))
+    there = audit(GOOD, BAD, PANDAS, *copies, master="local[2]", out=Path("out:10 [a]"), diagrams=0)
+    assert there | {"engine": "one process"} == here != there
+
+
+@pytest.mark.parametrize("name", ["_bad.ndjson", ".bad.ndjson", "._bad.ndjson", "_bad"])
+def test_a_folder_includes_hidden_logs_but_no_metadata(tmp_path, name):
+    shutil.copy(GOOD, tmp_path)
+    (tmp_path / ".good.ndjson.crc").write_bytes(b"crc\0")
+    (tmp_path / "._good.ndjson").write_bytes(b"\0\5\x16\7\0")
+    (tmp_path / "_committed_1").write_text('{"added": 1}\n')
+    assert audit(tmp_path)["exit_code"] == 0
+    shutil.copy(BAD, tmp_path / name)
+    assert audit(tmp_path)["exit_code"] == 12
+
+
+def test_a_file_without_events_is_no_part_of_a_holds(tmp_path):
+    parquet.write_table(parquet.read_table(PANDAS).slice(0, 0), tmp_path / "none.parquet")
+    assert audit(GOOD, tmp_path / "none.parquet")["answer"].startswith("incomplete: none.parquet: no event was read")
+
+
+@pytest.mark.parametrize("size", [1, 75, 76, 77, 200, 10**6])
+def test_the_splits_of_a_log_have_its_events_and_line_numbers(tmp_path, monkeypatch, size):
+    monkeypatch.setattr(splits, "SPLIT_BYTES", size)
+    ends = [b"\n", b"\r\n\n", b"\r", b"\nbroken \xe9\n", b""]
+    lines = [line + end for line, end in zip(BAD.read_bytes().splitlines(), ends, strict=True)]
+    (tmp_path / "a.ndjson").write_bytes(b"\xef\xbb\xbf" + b"".join(lines))
+    parquet.write_table(parquet.read_table(PANDAS), tmp_path / "b.parquet", row_group_size=2)
+    logs = find_logs([tmp_path, GOOD], Reading())
+    parts = [split for log in logs for split in splits.split_log(log)]
+    numbered = splits.number_lines(parts, map(splits.count_lines, parts))
+    found = pa.concat_tables(table for split in numbered for table in splits.read_split(split))
+    expected = pa.concat_tables(read_log(log, Reading()) for log in logs)
+    order = [("file", "ascending"), ("line", "ascending")]
+    assert found.sort_by(order).to_pylist() == expected.sort_by(order).to_pylist()
