@@ -69,7 +69,7 @@ def test_an_exported_program_runs_without_a_warning():
 )
 def test_a_result_keeps_its_fields_and_values(file, command):
     changed = find_changed_fields(json.loads(Path(file).read_text()), run_for_json(*command.split()))
-    assert changed <= {"tool", "seconds", "peak_memory_bytes", "note", "notes"}
+    assert changed <= {"tool", "seconds", "processor_seconds", "peak_memory_bytes", "note", "notes"}
 
 
 def test_an_exploration_answers_queries():
