@@ -1,0 +1,158 @@
+"""The code that a model can reach: its integer constants, and which of its lines run."""
+
+from __future__ import annotations
+
+import dis
+import sys
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from functools import cached_property, partial
+from types import CodeType, FrameType, FunctionType, MethodType, ModuleType
+from typing import Any
+
+HANDLERS = ("start", "send", "receive", "signal", "internal")
+IMPLICIT = ("__init__", "__post_init__", "__call__", "__get__", "__set__", "_value_")
+"""Members that Python uses although no code names them."""
+MAX_EXPONENT = 16
+
+
+class ModelCode:
+    """The functions and integers that are reachable by name from `roots`, which are models or functions.
+
+    The search follows globals, closures, defaults and attributes, but does not enter the standard library.
+    """
+
+    def __init__(self, roots: Iterable[object]) -> None:
+        self.functions: list[CodeType] = []
+        self.constants: set[int] = set()
+        self._seen: dict[int, object] = {}
+        self._owners: list[object] = []
+        self._names = {*HANDLERS, *IMPLICIT}
+        self._inherited: set[str] = set()
+        self._has_powers = False
+        for root in roots:
+            self._visit(root)
+        count = 0
+        while count != len(self._seen):
+            count = len(self._seen)
+            for member in [member for owner in self._owners for member in self._members(owner)]:
+                self._visit(member)
+        if self._has_powers:  # such as 1 << BITS
+            self.constants |= {2**bits for bits in self.constants if bits <= MAX_EXPONENT}
+
+    def _visit(self, value: Any) -> None:
+        if id(value) in self._seen:
+            return
+        self._seen[id(value)] = value
+        parts: Iterable[object] = ()
+        if isinstance(value, int) or (isinstance(value, float) and value.is_integer()):
+            self.constants.add(abs(int(value)))
+        elif isinstance(value, tuple | list | set | frozenset):
+            parts = (*value, type(value))
+        elif isinstance(value, dict):
+            parts = value.items()
+        elif isinstance(value, range):
+            parts = (value.start, value.stop)
+        elif isinstance(value, MethodType | staticmethod | classmethod):
+            parts = (value.__func__,)
+        elif isinstance(value, property):
+            parts = (value.fget,)
+        elif isinstance(value, partial | cached_property):
+            parts = (value.func, getattr(value, "args", ()), getattr(value, "keywords", ()))
+        elif isinstance(value, FunctionType):
+            parts = self._read_function(value)
+        elif _is_own(value.__name__ if isinstance(value, ModuleType) else getattr(value, "__module__", "builtins")):
+            self._owners.append(value)
+            parts = (type(value), *map(getattr(value, "__dict__", {}).get, ("__wrapped__", "_field_defaults")))
+        for part in parts:
+            self._visit(part)
+
+    def _members(self, owner: object) -> Iterator[object]:
+        """Yield the attributes that some code names; overridden ones only if that code uses `super`."""
+        spaces = [getattr(one, "__dict__", {}) for one in (owner.__mro__ if isinstance(owner, type) else (owner,))]
+        for name in self._names:
+            found = [space[name] for space in spaces if name in space]
+            yield from found if name in self._inherited else found[:1]
+
+    def _read_function(self, function: FunctionType) -> Iterator[object]:
+        if _is_own(function.__module__):
+            yield from (function.__defaults__, function.__kwdefaults__)
+            for cell in function.__closure__ or ():
+                with suppress(ValueError):
+                    yield cell.cell_contents
+            yield from self._read_code(function.__code__, function.__globals__)
+
+    def _read_code(self, code: CodeType, namespace: dict[str, Any]) -> Iterator[object]:
+        if not code.co_name.startswith("<") and code.co_filename != "<string>":
+            self.functions.append(code)
+        self._names.update(code.co_names)
+        if "super" in code.co_names:
+            self._inherited.update(code.co_names)
+        previous = None
+        for instruction in dis.get_instructions(code):
+            value = instruction.argval
+            if isinstance(value, CodeType):
+                yield from self._read_code(value, namespace)
+            elif instruction.opname == "LOAD_GLOBAL":
+                yield namespace.get(value)
+            elif instruction.opname == "BINARY_OP":
+                self._has_powers |= instruction.argrepr.startswith(("**", "<<", ">>"))
+            elif instruction.opname.endswith(("_CONST", "_SMALL_INT")) and previous != "__marks__":
+                yield value  # an index into __marks__ comes from the counting of labels, not from the model
+            previous = value
+
+
+def _is_own(module: str | None) -> bool:
+    name = module or "builtins"
+    is_precede = name.startswith("precede.checker") or name == "precede.models.interface"
+    return name.partition(".")[0] not in sys.stdlib_module_names and not is_precede
+
+
+class LineCoverage:
+    """Records which lines of some functions run. A function is traced only until all its lines have run."""
+
+    def __init__(self, functions: Iterable[CodeType]) -> None:
+        self._functions = {id(code): code for code in functions}
+        self._missing = {key: lines for key, code in self._functions.items() if (lines := _body_lines(code))}
+
+    def on_call(self, frame: FrameType, event: str, argument: object) -> Any:
+        """Return the local trace function of a frame, as `sys.settrace` expects."""
+        return self._on_line if id(frame.f_code) in self._missing else None
+
+    def _on_line(self, frame: FrameType, event: str, argument: object) -> Any:
+        lines = self._missing.get(id(frame.f_code), set())
+        lines.discard(frame.f_lineno)
+        if not lines:
+            self._missing.pop(id(frame.f_code), None)
+            if not self._missing:
+                sys.settrace(None)
+        return self._on_line
+
+    @contextmanager
+    def record(self) -> Iterator[None]:
+        """Trace the current thread inside the block."""
+        with trace_with(self.on_call if self._missing else None):
+            yield
+
+    def missing(self) -> dict[str, list[int]]:
+        """Return the sorted numbers of the lines that never ran, by file."""
+        files = defaultdict[str, set[int]](set)
+        for key, lines in self._missing.items():
+            files[self._functions[key].co_filename] |= lines
+        return {file: sorted(lines) for file, lines in sorted(files.items())}
+
+
+@contextmanager
+def trace_with(tracer: Callable[..., Any] | None) -> Iterator[None]:
+    """Replace the thread's trace function inside the block."""
+    before = sys.gettrace()
+    sys.settrace(tracer)
+    try:
+        yield
+    finally:
+        sys.settrace(before)
+
+
+def _body_lines(code: CodeType) -> set[int]:
+    return {line for _, _, line in code.co_lines() if line and line > code.co_firstlineno}

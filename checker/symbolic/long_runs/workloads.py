@@ -1,0 +1,90 @@
+"""The traffic patterns of long runs, and their sizes. A workload yields sends and moves the network between them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from .simulator import Simulator
+
+PROCESSES, MESSAGES, MARGIN = 7, 300, 20
+MAX_PROCESSES, MAX_BACKLOG, MAX_STREAM = 128, 1024, 2**16
+"""The largest constants of a model that set a number of processes, a backlog, and a number of messages."""
+
+Sends = Iterator[tuple[int, Sequence[int]]]
+"""Each sender with its destinations. A unicast goes to the first of them, and a broadcast to all processes."""
+
+
+class Workload(NamedTuple):
+    """A traffic pattern. After `seconds` of processor time it stops sending; thrice that ends the run."""
+
+    name: str
+    processes: int
+    sends: Callable[[Simulator], Sends]
+    seconds: float = 0.6
+
+
+def plan(constants: Collection[int]) -> list[Workload]:
+    """Return the workloads for a model with these integer constants."""
+    backlog, stream = (max((c for c in constants if c <= top), default=0) + MARGIN for top in (MAX_BACKLOG, MAX_STREAM))
+    workloads = [
+        Workload("random traffic", PROCESSES, partial(random_traffic, messages=150)),
+        Workload("backlog", PROCESSES, partial(burst, messages=MESSAGES)),
+        Workload("dialogue", 3, partial(dialogue, messages=max(stream, MESSAGES), marks=constants), 0.6 + stream / 4e3),
+    ]
+    if backlog > MESSAGES:
+        workloads.append(Workload("backlog", 3, partial(burst, messages=backlog), 2))
+    if sizes := sorted(c for c in constants if PROCESSES - 2 < c <= MAX_PROCESSES):
+        for processes in sorted({*sizes[:2], sizes[-1] + 2} - {PROCESSES}):
+            workloads.append(Workload("random traffic", processes, partial(random_traffic, messages=40)))
+    return workloads
+
+
+def random_traffic(run: Simulator, messages: int) -> Sends:
+    """Send at random among the lowest and the highest processes, while a changing set of channels is delayed."""
+    random, active = run.random, sorted({*run.processes[:3], *run.processes[-4:]})
+    for number in range(messages):
+        if number % 12 == 0:
+            run.delayed = {(p, q) for p in active for q in active if random.random() < 0.2}
+            run.reversing = set(random.sample(active, len(active) - 1))
+        sender, *others = random.sample(active, len(active))
+        yield sender, [*others, *run.processes] if number % 16 == 7 else others[: random.randint(1, 3)]
+        run.advance(random.sample(active, 3))
+
+
+def burst(run: Simulator, messages: int) -> Sends:
+    """Send without any receipt, so that queues fill. The last process gets its backlog in reverse; then more follows."""
+    last = run.processes[-1]
+    run.delayed, run.reversing = {(1, last)}, {1, last}
+    yield 1, [2]
+    for _ in range(messages):
+        yield 1, [last]
+    yield 1, [2, last]
+    run.advance()
+    yield 2, [last]
+    run.advance()
+    run.drain()
+    for sender, receiver in ((1, last), (1, last), (last, 1), (last, 2)):
+        yield sender, [receiver]
+    yield from random_traffic(run, 12)
+
+
+def dialogue(run: Simulator, messages: int, marks: Collection[int]) -> Sends:
+    """Let process 1 send to 2 and 3, and 2 reply. Process 3 gets the replies first, and each batch in reverse.
+
+    After the first few hundred messages, 2 replies only when the count is near one of the `marks`.
+    """
+    near = {mark + offset for mark in marks for offset in range(-MARGIN, MARGIN)}
+    run.reversing = {3}
+    for number in range(messages):
+        run.delayed = {(1, 3)} if number % 7 else set()
+        yield 1, [3, 2]
+        if number < MESSAGES or number in near:
+            if run.load == "unicast":
+                yield 1, [2]
+            run.advance([2])
+            yield 2, [3, 1]
+            run.advance()
+        elif not run.delayed:
+            run.advance()
