@@ -13,6 +13,7 @@ from .api import Checked, Property, several
 from .errors import UsageError
 from .question import ask
 from .symbolic.induction.theorem import hints_of, prove_model
+from .symbolic.smtlib import prepare_folder, write_queries
 from .trace import write_trace
 
 
@@ -45,12 +46,14 @@ def prove(
     effort: int = 1,
     time_limit: float | None = None,
     trace: str | Path | None = None,
+    smt2: str | Path | None = None,
 ) -> Theorem:
     """Prove a model for any number of processes and messages, or say why not.
 
     `model` is a built-in name, "path/to/file.py:Class", a class or an instance. The options are those of `precede
     prove`, by the same names; `property` and `hint` may be functions, `time_limit` is in seconds, and `trace` names a
-    file for a counterexample. A mistake raises a subclass of `precede.checker.errors.PrecedeError`.
+    file for a counterexample. `smt2` names a folder for the verification conditions, one SMT-LIB file each.
+    A mistake raises a subclass of `precede.checker.errors.PrecedeError`.
     """
     for name, count in {"processes": processes, "sends": sends, "seeds": seeds, "effort": effort}.items():
         if not isinstance(count, Integral) or not 1 <= int(count) <= 100:
@@ -61,7 +64,10 @@ def prove(
         model, processes, sends, dests=dests, channel=channel, readings=several(reading), properties=several(property),
         settings=[f"{name}={value}" for name, value in set.items()] if isinstance(set, Mapping) else several(set),
     )  # fmt: skip
+    folder = None if smt2 is None else prepare_folder(smt2)
     found = prove_model(question, hints_of(question, several(hint)), seeds=seeds, effort=effort, seconds=time_limit)
     if trace is not None and found.trace is not None:
         write_trace(found.trace, str(trace))
+    if folder is not None:
+        write_queries(found.queries, folder)
     return Theorem.of(found.lines(), found, found.as_json(), found.trace)

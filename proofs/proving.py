@@ -36,6 +36,8 @@ class Prover:
     seeds: Sequence[int] = SEEDS
     seconds: float = SECONDS
     on_condition: Callable[[str], None] = lambda name: None
+    decided: list[tuple[Condition, str]] = field(default_factory=list, init=False)
+    """Each condition so far with its verdict, which is open unless all seeds agree."""
     _inductions: dict[str, list[Condition]] = field(default_factory=dict)
     _answers: dict[str, tuple[Answer, ...]] = field(default_factory=dict)
     _seen: dict[str, list[tuple[str, tuple[z3.BoolRef, ...]]]] = field(default_factory=dict)
@@ -82,6 +84,8 @@ class Prover:
         if condition.name not in self._answers:
             self.on_condition(condition.name)
             self._answers[condition.name] = tuple(decide(condition, seed, self.seconds) for seed in self.seeds)
+            verdicts = {answer.verdict for answer in self._answers[condition.name]}
+            self.decided.append((condition, verdicts.pop() if len(verdicts) == 1 else "open"))
         return self._answers[condition.name]
 
     def _has_model(self, name: str, formulas: Iterable[z3.BoolRef]) -> bool:

@@ -47,10 +47,11 @@ if TYPE_CHECKING:
     help="For claims: write each refuting run into this folder, as the trace ID.json.",
 )
 @click.option("--formulas", is_flag=True, help="For claims: also print the goals and the invariants as Z3 gets them.")
+@click.option("--smt2", metavar="DIR", help="Write each verification condition into this folder, as an SMT-LIB file.")
 @json_option
 def prove(
     ids: tuple[str, ...], seeds: int, condition_limit: float, folder: Path | None, formulas: bool,
-    json_target: str | None, **about_model: Any,
+    smt2: str | None, json_target: str | None, **about_model: Any,
 ) -> int:  # fmt: skip
     """Prove an algorithm, or claims of the papers, for any number of processes and messages.
 
@@ -64,7 +65,7 @@ def prove(
         if len(ids) > 1:
             raise UsageError(f"{' '.join(ids)}: name one model, or any number of claims")
         _refuse(("condition_limit", "folder", "formulas"), "claims of the papers, such as C-KS-T4")
-        return answer_about_model(ids[0], seeds, json_target, **about_model)
+        return answer_about_model(ids[0], seeds, json_target, smt2=smt2, **about_model)
     _refuse(about_model, "a model, such as rst or my_algorithm.py:Mine")
     probe_targets(json_target)
     if folder is not None and not folder.is_dir():
@@ -77,6 +78,7 @@ def prove(
     from ..progress import ProgressLine
     from ..report import aligned, console
     from ..symbolic.claim_text import walk
+    from ..symbolic.smtlib import claim_queries, prepare_folder, write_queries
 
     try:
         claims = by_id(ids)
@@ -85,6 +87,7 @@ def prove(
             f"{unknown.args[0].upper()} is not among the claims: `precede prove` lists them. "
             "A model is a name from `precede list`, or path/to/file.py:Class"
         ) from None
+    export = None if smt2 is None else prepare_folder(smt2)
     out = console()
     out.quiet = json_target == STDOUT
     proofs: list[Proof] = []
@@ -110,6 +113,9 @@ def prove(
         if interrupted:
             out.print(f"incomplete: interrupted; {len(proofs)} of {len(claims)} claims were decided")
         write_json(json_target, as_json(proofs, seeds, witnesses))
+    if export is not None:
+        files = write_queries(() if interrupted else claim_queries(prover.decided), export)
+        out.print(f"verification conditions written to {export}: {len(files)}")
     return INCOMPLETE if interrupted or any(proof.verdict == "open" for proof in proofs) else HOLDS
 
 

@@ -40,7 +40,7 @@ def names_a_model(name: str) -> bool:
 
 def answer_about_model(
     model: str, seeds: int, json_target: str | None, *, hints: tuple[str, ...], effort: int, time_limit: float | None,
-    trace_target: str | None, **asked: Any,
+    trace_target: str | None, smt2: str | None = None, **asked: Any,
 ) -> int:  # fmt: skip
     """Try to prove a model, print the answer and write the files; returns the exit code."""
     probe_targets(json_target, trace_target)
@@ -48,9 +48,11 @@ def answer_about_model(
     from ..progress import ProgressLine
     from ..report import console
     from ..symbolic.induction.theorem import hints_of, prove_model
+    from ..symbolic.smtlib import prepare_folder, write_queries
     from ..trace import write_trace
 
     functions = hints_of(question, hints)
+    folder = None if smt2 is None else prepare_folder(smt2)
     with ProgressLine() as progress:
         found = prove_model(question, functions, seeds=seeds, effort=effort, seconds=time_limit, on_text=progress.text)
     out = console()
@@ -64,7 +66,10 @@ def answer_about_model(
                 write_trace(found.trace, trace_target)
                 out.print(f"\ntrace written to {trace_target}")
             elif trace_target is not None:
-                out.print(f"\nno counterexample, so nothing was written to {trace_target}")
+                missing = "trace" if found.violated else "counterexample"
+                out.print(f"\nno {missing}, so nothing was written to {trace_target}")
+            if folder is not None:
+                out.print(f"\nverification conditions written to {folder}: {len(write_queries(found.queries, folder))}")
         finally:
             write_json(json_target, found.as_json())
     return found.exit_code

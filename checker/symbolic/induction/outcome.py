@@ -17,8 +17,11 @@ from ...trace.text import show_run
 from ..lifting.algorithm import CONTROL, STATE
 from ..lifting.protocol import SIGNAL
 from ..lifting.values import Outside
+from ..long_runs import LongRuns
+from ..smtlib import Query
 from .conditions import SYSTEM, Condition
 from .guesses import Fact
+from .moment_proof import RETURNS
 
 HEADINGS = {
     STATE: 'at every process ("known" messages are those in its causal past)',
@@ -26,6 +29,7 @@ HEADINGS = {
     SIGNAL: 'on every signal ("earlier" messages are those in the causal past of its sender when it left)',
     SYSTEM: "in the whole system (q and e are processes, _ is some value; k and d differ unless they are compared)",
 }
+OUR_FAULT = "this is a fault of precede: please report it"
 FINITE = "a causal past is finite"
 FAIR = "a copy that stays ready is received in the end (weak fairness)"
 FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is taken in the end (weak fairness)"
@@ -49,6 +53,9 @@ class Outcome:
     """A sentence for each special word that facts may use."""
     lemmas: list[str] = field(default_factory=list)
     """Further arguments that are left to paper."""
+    queries: list[Query] = field(default_factory=list)
+    """The verification conditions that `--smt2` writes."""
+    long_runs: LongRuns | None = None
     trace: Trace | None = None
     violation_code: int = VIOLATED
     outside: Outside | None = None
@@ -93,9 +100,21 @@ class Outcome:
 
     @property
     def on_paper(self) -> list[str]:
-        """The arguments that Z3 is not asked for."""
+        """All that Z3 is not asked for: the arguments that are not mechanised, and the hypotheses."""
         fair = FAIR if self.question.calls.model.direct else FAIR_STEPS
         return [FINITE, *self.lemmas, *[fair] * ("Delivery" in self.proved)] if self.proved else []
+
+    @property
+    def hypotheses(self) -> list[str]:
+        """What the theorem assumes about a run, besides its load and its channels."""
+        return [text for text in self.on_paper if text in (FAIR, FAIR_STEPS, RETURNS)]
+
+    @property
+    def explanation(self) -> str | None:
+        """What is wrong at the end of the counterexample, if there is one."""
+        if self.long_runs and self.long_runs.violation:
+            return str(self.long_runs.violation)
+        return self.trace.violation.explanation if self.trace and self.trace.violation else None
 
     def lines(self) -> Iterator[str | Text]:
         """The answer for people."""
@@ -105,6 +124,13 @@ class Outcome:
         about += [f"{name}={value}" for name, value in loaded.settings.items()]
         yield f"{loaded.name}: {', '.join(str(part) for part in about if part)}".removesuffix(": ")
         scope = f"any number of processes and {bounds.dests}s, {CHANNEL_TEXT[bounds.channel]}"
+        if self.long_runs and self.long_runs.violation:
+            run = self.long_runs.runs[-1]
+            yield f"violated: {self.violated[0]}; in a long run ({run.workload}) of {run}"
+            yield f"\n{self.explanation}"
+            yield "--trace FILE writes the run" if self.trace else "the run is too large for a trace"
+            yield f"Z3 had proved the property of the translated model; {OUR_FAULT}"
+            return
         if self.violated:
             runs = assumptions(self.trace.bounds if self.trace else bounds)
             yield f"violated: {', '.join(self.violated)}; in a run of {runs}"
@@ -122,6 +148,9 @@ class Outcome:
         if self.stopped:
             yield f"\nincomplete: {self.stopped}"
         if self.proved:
+            if self.hypotheses:
+                yield "\nhypotheses (assumed, not proved)"
+                yield from (f"  {'for Delivery: ' * (text != RETURNS)}{text}" for text in self.hypotheses)
             yield from _listed("the invariant", self.invariant, self.notes)
             yield from self._grounds()
         if self.verdict != "proved" and self.holds_within_bound:
@@ -145,7 +174,10 @@ class Outcome:
         ):
             runs = f"runs of {bounds.processes} processes with at most {sends} send{'s' * (sends > 1)}"
             yield from [f"  checked without Z3: the invariant holds of all {count:,} {what} in {runs}"] * bool(count)
-        yield f"  left to paper: {'; '.join(self.on_paper)}"
+        yield f"  not mechanised: {'; '.join(text for text in self.on_paper if text not in self.hypotheses)}"
+        if self.long_runs:
+            yield "\nlong runs of the Python model, without Z3, found no violation"
+            yield from (f"  {line}" for line in self.long_runs.lines())
 
     def _advice(self) -> Iterator[str]:
         if self.lost:
@@ -180,7 +212,9 @@ class Outcome:
             lost=[{"text": fact.text, "step": step.step, **_place(step.place)} for fact, step in self.lost.items()],
             outside=outside and {"what": outside.what, "instead": outside.instead, **_place(outside.place)},
             trace_length=len(trace.steps) if trace else None,
-            explanation=trace.violation.explanation if trace and trace.violation else None,
+            explanation=self.explanation,
+            hypotheses=self.hypotheses,
+            long_runs=self.long_runs and self.long_runs.as_json(),
             on_paper=self.on_paper,
             global_states=self.global_states,
             **{name: getattr(self, name) for name in ("seeds", "conditions", "hard", "calls", "values", "explored")},

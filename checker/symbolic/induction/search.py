@@ -49,6 +49,8 @@ class Search:
         self.effort, self.deadline = effort, deadline
         self.lost: dict[Fact, Condition] = {}
         self.hard: set[Condition] = set()
+        self.confirmed: dict[Condition, tuple[Fact, ...]] = {}
+        """The conditions that `unconfirmed` has proved again, each with the facts that Z3 was given."""
         self._keeping = cache(conditions.keeping)
         self._proofs: dict[Condition, tuple[Fact, ...]] = {}
         self._replies: dict[tuple[Condition, tuple[Fact, ...], int, int], Reply] = {}
@@ -143,7 +145,10 @@ class Search:
                 if False in answers or missed >= MOST_MISSED * (1 + answers.count(True)):
                     return condition
                 work = ATTEMPTS[-1] * (1 + missed // 4) // 2
-                answers.append(self._ask(condition, usable if missed % 2 else used, 100 + len(answers), work).follows)
+                facts = usable if missed % 2 else used
+                answers.append(self._ask(condition, facts, 100 + len(answers), work).follows)
+                if answers[-1] and answers.count(True) == 1:
+                    self.confirmed[condition] = facts
             if None in answers:
                 self.hard.add(condition)
         return None

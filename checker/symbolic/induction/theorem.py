@@ -14,9 +14,9 @@ from precede.proofs.answering import signals_between_questions
 from ...answer import Answer, answer
 from ...engine import Limits
 from ...engine.limits import too_many_states
-from ...errors import UsageError
+from ...errors import STUCK, VIOLATED, UsageError
 from ...progress import progress_text
-from ...properties import UserProperty, select_properties
+from ...properties import UserProperty, name_of, select_properties
 from ...question import Question
 from ...report import why_incomplete
 from ...seeking.found import seek
@@ -24,11 +24,14 @@ from ...seeking.shrinking import Shrinking
 from ...seeking.smallest import recorded
 from ..lifting.algorithm import CONTROL, STATE
 from ..lifting.values import Outside
+from ..long_runs import run_long
+from ..smtlib import Query, render_terms
 from . import stated
 from .approach import Approach
 from .approaches import approaches
+from .conditions import Condition, Theory
 from .guesses import Fact
-from .outcome import Outcome
+from .outcome import OUR_FAULT, Outcome
 from .samples import Samples
 from .weak_search import needs_order
 
@@ -38,7 +41,6 @@ SOUGHT = ((3, 12), (4, 8), (6, 8))
 SOUGHT_RUNS = 60
 FIRST_STATES = 100_000
 """Signals can make the states very many. More than these are explored only of a model that is within the subset."""
-OUR_FAULT = "this is a fault of precede: please report it"
 
 
 def hints_of(question: Question, given: Sequence[Any]) -> list[UserProperty]:
@@ -82,6 +84,12 @@ def prove_model(
         outcome.outside = error
     outcome.seconds = time.monotonic() - started
     return outcome
+
+
+def _query(theory: Theory, condition: Condition, facts: Sequence[Fact], verdict: str) -> Query:
+    usable = [fact for fact in facts if fact.holder in condition.holders]
+    name = f"{condition.step}: {condition.text}"
+    return Query(name, verdict, lambda: render_terms(*theory.question(condition, usable)))
 
 
 class _Attempt:
@@ -147,7 +155,7 @@ class _Attempt:
                 raise way
             if self._are_correct(samples := way.samples()):
                 proved, facts = self._induction(way, samples)
-                if proved and self._holds_when_explored(way, facts):
+                if proved and self._holds_when_explored(way, facts) and self._holds_in_long_runs(proved):
                     self.outcome.proved, self.outcome.invariant = proved, facts
         except Outside as error:
             self.outcome.outside = error
@@ -176,6 +184,7 @@ class _Attempt:
         outcome.notes, outcome.lemmas = way.notes, way.lemmas
         outcome.lost, outcome.guessed, goals = search.lost, search.candidates(), search.conditions.goals
         proved, facts, decided = [], list[Fact](), outcome.uses
+        queries: dict[Condition, Query] = {}
         with signals_between_questions():
             for name in outcome.names:
                 if name not in goals and name not in wanted:
@@ -184,15 +193,18 @@ class _Attempt:
                 argument = search.argue(goals.get(name, ()), wanted.get(name, ()))
                 if failed := argument.failed or search.unconfirmed(argument, goals.get(name, ()), outcome.seeds):
                     outcome.reasons[name] = f"not shown at {failed.where}: {failed.text}"
+                    queries.setdefault(failed, _query(search.conditions, failed, search.candidates(), "open"))
                     if name == "CausalOrder":
                         break
                 else:
                     proved.append(name)
                     facts += argument.facts
                     decided |= argument.uses
+                    queries |= {c: _query(search.conditions, c, search.confirmed[c], "proved") for c in argument.uses}
             if proved and search.is_vacuous(facts):
                 outcome.stopped, proved = f"the hypotheses of the proof contradict each other; {OUR_FAULT}", []
         outcome.conditions, outcome.hard = len(decided), len(decided.keys() & search.hard)
+        outcome.queries = list(queries.values())
         order = [*search.candidates(), *facts]
         return proved, sorted(set(facts), key=order.index)
 
@@ -221,6 +233,17 @@ class _Attempt:
         if result.verdict != "holds":
             self.outcome.stopped = wrong if result.verdict == "violated" else why_incomplete(result)
         return result.verdict == "holds"
+
+    def _holds_in_long_runs(self, proved: Sequence[str]) -> bool:
+        """Test the properties that Z3 proved on the Python model, far beyond the bound."""
+        outcome, calls = self.outcome, self.question.calls
+        properties = [item for item in self.question.properties if name_of(item) in proved]
+        outcome.long_runs = runs = run_long(calls, properties, self.effort, self._tick)
+        if runs.violation:
+            outcome.violated = [name_of(runs.violation.item)]
+            outcome.violation_code = STUCK if runs.violation.item == "Delivery" else VIOLATED
+            outcome.trace = runs.record_trace(calls)
+        return runs.violation is None
 
     def _seek(self) -> None:
         """Look for a violation of what is open, in larger runs."""

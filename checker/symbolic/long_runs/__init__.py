@@ -20,7 +20,7 @@ from .monitor import MAX_PAST, Violation, reads_past
 from .simulator import Simulator
 from .workloads import Workload, plan
 
-MAX_TRACE, MAX_SEMANTIC_TRACE = 3000, 20
+MAX_TRACE, MAX_SEMANTIC_TRACE = 300, 20
 """The most steps of a counterexample that is recorded. A trace keeps explicit causal pasts, which are expensive."""
 
 

@@ -54,7 +54,7 @@ def random_traffic(run: Simulator, messages: int) -> Sends:
 
 
 def burst(run: Simulator, messages: int) -> Sends:
-    """Send without any receipt, so that queues fill. The last process gets its backlog in reverse; then more follows."""
+    """Send without receipts, so that queues fill. The last process gets its backlog in reverse; then more follows."""
     last = run.processes[-1]
     run.delayed, run.reversing = {(1, last)}, {1, last}
     yield 1, [2]
