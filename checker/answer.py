@@ -18,6 +18,7 @@ from .properties import with_statement
 from .question import Question
 from .report import counterexample_text, first_violation, result_lines
 from .result import Result
+from .vacuity import add_sending
 
 if TYPE_CHECKING:
     from .trace import Trace
@@ -61,5 +62,5 @@ class Answer:
 
 def answer(question: Question, on_progress: Callable[[Progress], None] | None = None) -> Answer:
     """Explore a question. Raises the errors of `exploration.examine`."""
-    result = examine(question, on_progress)
+    result = add_sending(question, examine(question, on_progress), on_progress)
     return Answer(question, replace(result, notes=(*result.notes, *question.notes)))

@@ -29,6 +29,7 @@ NEEDS = {
     "Minimality": "sends",
     "TotalOrder": "deliveries",
     "Agreement": "deliveries",
+    "SendProgress": "sends",
 }
 """The kind of event that must occur in some run before a built-in property can be said to hold."""
 

@@ -23,6 +23,7 @@ from .properties import is_global, name_of
 from .question import AUTOMATIC, BY_STATES, Question
 from .result import Result
 from .symmetric import require_alike
+from .vacuity import require_finished_scenario
 
 CALLED_IN_NO_RUN = (
     "the model failed on a step that may not occur in any real run, so global states were searched instead"
@@ -51,9 +52,10 @@ def examine(question: Question, on_progress: Callable[[Progress], None] | None =
     """
     program = question.calls.program
     if program is None:
-        return _searched(question, on_progress)
+        return require_finished_scenario(question, _searched(question, on_progress), on_progress)
     with program:
-        return confirmed(_searched_short_runs_first(question, on_progress), question, program)
+        result = require_finished_scenario(question, _searched_short_runs_first(question, on_progress), on_progress)
+        return confirmed(result, question, program)
 
 
 def _searched_short_runs_first(question: Question, on_progress: Callable[[Progress], None] | None) -> Result:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from .programs import Node, Program, ProgramError
-from .properties import name_of, reads_order
+from .properties import LIVENESS, name_of, reads_order
 from .question import Question
 from .result import PropertyResult, Result
 from .run import ImpossibleStep, Run
@@ -52,7 +52,7 @@ def _confirmed(found: PropertyResult, question: Question, program: Program, ends
     witness = found.witness
     if witness is None:
         return found
-    run, loop = Run(question.calls, question.bounds, question.scenario), Loop()
+    run, loop = Run(question.calls, question.bounds, question.scenario), Loop(found.name)
     item = next(item for item in question.properties if name_of(item) == found.name)
     judge = Judge((item,))
     wrong = judge.wrong_at_start(run)
@@ -73,7 +73,7 @@ def _confirmed(found: PropertyResult, question: Question, program: Program, ends
         return replace(found, witness=told)
     if judge.is_stuck(run) or (witness.loop is not None and loop.starves(run)):
         return found
-    if found.name in ("Delivery", "Agreement") and (stopped := run.stopped_timers()):
+    if found.name in LIVENESS and (stopped := run.stopped_timers()):
         note = (
             f"after {len(witness.schedule)} steps a message is undelivered and only the timer of process {stopped[0]} "
             f"could help, which --timers {program.timers} does not let fire again; allow more"

@@ -22,9 +22,11 @@ from .programs import Body, Node, Program
 
 BUILT_IN = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 """The built-in properties that every engine judges."""
-ACROSS = ("TotalOrder", "Agreement")
-"""The built-in properties that compare processes; only the search of global states and single runs judge them."""
+ACROSS = ("TotalOrder", "Agreement", "SendProgress")
+"""The built-in properties about all processes; only the search of global states and single runs judge them."""
 NAMES = (*BUILT_IN, *ACROSS)
+LIVENESS = ("Delivery", "Agreement", "SendProgress")
+"""The properties that a quiescent state or a fair cycle violates."""
 
 KINDS = {
     "state": ("model", "process", "state", "past"),
@@ -72,8 +74,9 @@ def reads_order(item: str | UserProperty) -> bool:
 def require_local(properties: Sequence[str | UserProperty], who: str) -> None:
     """Raise UsageError if one of the properties compares processes, which `who` cannot do."""
     for item in filter(is_global, properties):
+        why = "needs global states" if item == "SendProgress" else "compares processes"
         raise UsageError(
-            f"{who} cannot judge {name_of(item)}, which compares processes: plain `precede check` can; or "
+            f"{who} cannot judge {name_of(item)}, which {why}: plain `precede check` can; or "
             "name other properties with --property"
         )
 

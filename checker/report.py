@@ -102,13 +102,23 @@ def assumptions(bounds: Bounds, scenario: str | None = None) -> str:
     return f"{bounds.processes} processes with {sends}, {system}"
 
 
+def unchecked_order(names: Iterable[str]) -> str:
+    """Return the ending of a positive verdict on these properties: empty if CausalOrder is among them."""
+    return "" if "CausalOrder" in names else "; CausalOrder was not checked"
+
+
+def warning_lines(warnings: Iterable[str]) -> list[Text]:
+    """Return the lines that stand directly under a verdict."""
+    return [Text(f"warning: {warning}", style="yellow") for warning in warnings]
+
+
 def verdict_sentence(result: Result) -> str:
     """The verdict in one sentence, with its bound and its assumptions."""
     runs = assumptions(result.bounds, result.scenario)
     if result.order == "semantic":
         runs += ", ordering only messages that depend on each other"
     if result.verdict == "holds":
-        return f"holds for all runs of {runs}"
+        return f"holds for all runs of {runs}{unchecked_order(p.name for p in result.properties)}"
     if result.verdict == "violated":
         names = [p.name for p in result.properties if p.verdict == "violated"]
         return f"violated: {', '.join(names)}; in runs of {runs}"
@@ -140,6 +150,7 @@ def result_lines(result: Result, title: str, verbose: bool = True) -> list[Text]
     title += f", readings {readings_text(result)}" if result.readings else ""
     lines = [Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)]
     lines.append(Text(verdict_sentence(result), style=STYLES[result.verdict]))
+    lines += warning_lines(result.warnings)
     if result.verdict == "violated" and not result.complete:
         ending = "the search ended early: " if result.stopped else ""
         lines.append(Text(f"{ending}{why_incomplete(result)}"))

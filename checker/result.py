@@ -91,6 +91,38 @@ class Judged(NamedTuple):
     steps: int
 
 
+class Sending(NamedTuple):
+    """How far the algorithm lets the application send. None means undecided, for the reason in `stopped`.
+
+    `allowed`: the most sends that the bound permits in one run; `reached`: the most that a run has; `blocked`: whether
+    SendProgress is violated, as `explanation` describes.
+    """
+
+    allowed: int
+    reached: int | None
+    blocked: bool | None
+    explanation: str | None = None
+    stopped: str | None = None
+
+    @property
+    def warnings(self) -> list[str]:
+        """The lines to print under the verdict."""
+        found = []
+        if self.blocked:
+            found.append(f"a sender can be blocked for ever (SendProgress): {self.explanation}")
+        elif self.blocked is None:
+            found.append(
+                f"the algorithm delays sends, and the search for a blocked sender is incomplete ({self.stopped}); "
+                "`precede check --property SendProgress` decides it"
+            )
+        sends = f"{self.allowed} send{'s' * (self.allowed != 1)}"
+        if self.reached is None:
+            found.append(f"it is not known whether any run reaches {sends}")
+        elif self.reached < self.allowed:
+            found.append(f"no run reaches {sends}: the most in any run is {self.reached}")
+        return found
+
+
 @dataclass(frozen=True)
 class PropertyResult:
     """The verdict on one property: holds | violated | incomplete | not applicable.
@@ -172,6 +204,17 @@ class Result:
     """The digest of the model's source (`loading.digest`)."""
     effort: int = 0
     """Of a closure of transmissions: about how many global states can be searched in the same time. Not in JSON."""
+    exhaustive: bool = False
+    """Whether every run was covered, even if a property is left undecided. Not in JSON."""
+    refuses_sends: bool = False
+    """Whether the model may have refused a send in the runs covered. Not in JSON."""
+    sending: Sending | None = None
+    """Blocked senders and unreached sends (`vacuity.add_sending`); None if they were not looked for."""
+
+    @property
+    def warnings(self) -> list[str]:
+        """The reasons why the verdict may mean less than it seems to."""
+        return self.sending.warnings if self.sending else []
 
     @property
     def verdict(self) -> str:
@@ -246,4 +289,6 @@ class Result:
             peak_memory_bytes=self.peak_memory_bytes,
             labels=labels,
             notes=list(self.notes),
+            sending=self.sending and self.sending._asdict(),
+            warnings=self.warnings,
         )

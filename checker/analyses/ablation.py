@@ -35,6 +35,7 @@ PURPOSES = {
     "Integrity": "safety",
     "TotalOrder": "safety",
     "Agreement": "liveness",
+    "SendProgress": "liveness",
     "Delivery": "liveness",
     "NoNeedlessDelay": "liveness",
     "Minimality": "minimality",
@@ -232,7 +233,7 @@ def name_of(property: str | UserProperty) -> str:
 def default_properties(calls: ModelCalls) -> tuple[str, ...]:
     """The default properties: safety and Delivery, and also the others if the model claims them."""
     claims = type(calls.model).claims
-    more = tuple(p for p in ("NoNeedlessDelay", "Minimality", "TotalOrder") if p in claims)
+    more = tuple(p for p in ("NoNeedlessDelay", "Minimality", "TotalOrder", "SendProgress") if p in claims)
     return ("CausalOrder", "Integrity", "Delivery", *(p for p in more if p != "Minimality" or calls.has_facts()))
 
 

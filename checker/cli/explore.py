@@ -95,6 +95,7 @@ def explore(
     from ..pipeline.explore.outcome import explore_on_spark
     from ..pipeline.session import uri_of
     from ..progress import ProgressLine
+    from ..vacuity import add_sending, require_finished_scenario
 
     out = place_of(folder, "--out")
     uri_of(out)
@@ -125,6 +126,8 @@ def explore(
             on_progress=progress.text,
             on_waiting=wait,
         )
+        question = replace(question, limits=Limits(seconds=time_limit))
+        result = add_sending(question, require_finished_scenario(question, result, progress), progress)
     result = replace(result, notes=(*result.notes, *question.notes, *notes))
     report(Answer(question, result), trace_target, json_target)
     return result.exit_code

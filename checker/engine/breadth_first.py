@@ -18,7 +18,7 @@ import numpy as np
 from ..result import Schedule
 from .arrays import Array, Rows
 from .early_calls import EarlyCalls, suits_early_calls
-from .fair_cycles import find_lasso
+from .fair_cycles import CycleFinder
 from .search import Hit, Search, widened
 from .successors import expand_rows
 from .two_threads import TwoThreads
@@ -198,9 +198,9 @@ class BreadthFirst(Search):
                 number = parent
         return actions[::-1]
 
-    def lasso(self) -> tuple[list[int], list[int]] | None:
-        """The actions that lead to a fair cycle without delivery, and those of the cycle; None without one."""
-        found = None if self.space.graded else find_lasso(self, self.level, split=True)
+    def lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+        """Return the actions that lead to the cycle that `find` finds, and those of the cycle; None without one."""
+        found = None if self.space.graded else find(self, self.level, True)
         return found and (self.actions_to(found.start, -1), found.actions)
 
 

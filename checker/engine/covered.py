@@ -28,6 +28,14 @@ def judged_in(space: StateSpace, local_states: Array) -> Judged:
     )
 
 
+def refuses_sends(space: StateSpace) -> bool:
+    """Return whether any call of the model so far may have refused a send; a rendezvous needs receipts too."""
+    asked = [space.send_answers, *[space.receive_answers] * (space.calls.channel_rule == "rendezvous")]
+    if space.calls.channel_rule == "rendezvous" and space.bounds.crashes:
+        return True
+    return any(np.any(answers.values[answers.keys != 0] < 0) for answers in asked)
+
+
 @kernel
 def mark_events(wanted, pasts, sends, per_process, sent, delivered):  # type: ignore[no-untyped-def]
     """For each past in `wanted`, mark its owner's newest send in `sent` and its owner's deliveries in `delivered`."""

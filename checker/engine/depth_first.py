@@ -9,7 +9,7 @@ import numpy as np
 
 from ..result import Schedule
 from .arrays import Array
-from .fair_cycles import find_lasso
+from .fair_cycles import CycleFinder
 from .search import Hit, Search, widened
 from .visited import expand_depth_first
 
@@ -80,9 +80,9 @@ class DepthFirst(Search):
             number = int(self.rows.parent[number])
         return actions[::-1]
 
-    def lasso(self) -> tuple[list[int], list[int]] | None:
-        """The actions that lead to a fair cycle without delivery, and those of the cycle; None without one."""
+    def lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+        """Return the actions that lead to the cycle that `find` finds, and those of the cycle; None without one."""
         if self.space.graded:
             return None
-        found = find_lasso(self, [self.rows, self.new_rows(0)], split=False)
+        found = find(self, [self.rows, self.new_rows(0)], False)
         return found and (self._actions_to(found.start >> 1), found.actions)

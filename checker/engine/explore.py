@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
 
 import numpy as np
 
@@ -16,15 +18,18 @@ from ..progress import Progress
 from ..properties import ACROSS, UserProperty
 from ..result import PropertyResult, Result, Witness
 from ..run import Run
-from ..run.explanations import taken_and_explained
+from ..run.explanations import explain_lasso, taken_and_explained
 from ..scenario import Scenario
 from .breadth_first import BreadthFirst
 from .compiled import compilation_notes
-from .covered import judged_in
+from .covered import judged_in, refuses_sends
 from .decoding import Decoder, GlobalState, WholeState
 from .depth_first import DepthFirst
+from .fair_cycles import CycleFinder, find_lasso
 from .hash_compaction import CYCLES, Compacted
 from .limits import BrokenOff, Limits, Watch
+from .livelocks import find_livelock
+from .local_verdicts import STUCK
 from .process_symmetry import Orbits
 from .property_bits import MINIMALITY_PARTS, UserJudge, bits_of
 from .random_walks import RandomWalks
@@ -84,16 +89,17 @@ def explore(
             watch.reason = "memory is exhausted"
         except BrokenOff as broken:
             watch.reason = f"{watch.reason}; {broken}"
-        lasso = None
-        unsought = False
-        if run.complete and "Delivery" in bits and bits["Delivery"] not in run.hits:
-            unsought = isinstance(run, Compacted) and run.returns
-            watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
-            try:
-                lasso = run.lasso()
-            except (BrokenOff, MemoryError):
-                run.complete = False
-                watch.reason = f"{watch.reason or 'memory is exhausted'}, in the search for fair cycles"
+        exhaustive = run.complete
+        finders = _cycle_finders(run, bits) if run.complete else {}
+        unsought = list(finders) if isinstance(run, Compacted) and run.returns else []
+        watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
+        lassos = {}
+        try:
+            for name, find in finders.items():
+                lassos[name] = run.lasso(find)
+        except (BrokenOff, MemoryError):
+            run.complete = False
+            watch.reason = f"{watch.reason or 'memory is exhausted'}, in the search for fair cycles"
         watch.finished = True
         stopped = None if run.complete else watch.reason or "every requested property is decided"
         results = [
@@ -102,11 +108,10 @@ def explore(
             else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
             for name in (p if isinstance(p, str) else p.name for p in properties)
         ]
-        if lasso is not None:
-            results = [never_delivered(run, *lasso) if p.name == "Delivery" else p for p in results]
+        results = [lasso_result(run, p.name, *lasso) if (lasso := lassos.get(p.name)) else p for p in results]
         if unsought:
             stopped = CYCLES
-            results = [PropertyResult(p.name, "incomplete") if p.name == "Delivery" else p for p in results]
+            results = [PropertyResult(p.name, "incomplete") if p.name in unsought else p for p in results]
         judged_there = judged_in(space, space.locals.reached[: int(space.locals.size[0])] != 0)
         counted = search != "random"
         return Result(
@@ -131,6 +136,8 @@ def explore(
             shortest=search == "bfs",
             notes=compilation_notes() + (() if run.omission is None else (OMISSION.format(run.omission),)),
             judged=judged_there,
+            exhaustive=exhaustive,
+            refuses_sends=refuses_sends(space),
         )
 
 
@@ -190,6 +197,27 @@ def judged_result(run: Search, name: str, bits: int) -> PropertyResult:
     return PropertyResult(name, "violated", witnesses[hits[0][1]], counts, "; ".join(notes))
 
 
+def _cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleFinder]:
+    """Return the search for cycles of each liveness property that a cycle may still violate."""
+    finders: dict[str, CycleFinder] = {
+        "Delivery": find_lasso,
+        "Agreement": partial(find_lasso, bit=bits.get("Agreement")),
+        "SendProgress": find_livelock,
+    }
+    undecided = {STUCK, *run.judge.across.pending} - run.hits.keys()
+    return {name: find for name, find in finders.items() if bits.get(name) in undecided}
+
+
+def lasso_result(run: Search, name: str, prefix: list[int], cycle: list[int]) -> PropertyResult:
+    """Return the violation of a liveness property by a run that goes round a fair cycle for ever."""
+    if name == "Delivery" or (name == "Agreement" and run.space.calls.program):  # `program_verdicts` replays programs
+        return replace(never_delivered(run, prefix, cycle), name=name)
+    schedule, space = run.run_of(prefix + cycle)[0], run.space
+    with space.calls.marks_apart():
+        witness = explain_lasso(Run(space.calls, space.bounds, space.scenario), name, schedule, len(prefix))
+    return PropertyResult(name, "violated", witness)
+
+
 def never_delivered(run: Search, prefix: list[int], cycle: list[int]) -> PropertyResult:
     """Delivery violated by a run that goes round a fair cycle for ever."""
     schedule, _, after = run.run_of(prefix + cycle)
@@ -207,7 +235,8 @@ def witness_of(run: Search, bit: int, name: str) -> Witness:
     has_words = isinstance(item, UserProperty) and item.words is not None
     if (has_words or item in ACROSS) and not calls.program:  # `program_verdicts` explains the runs of programs
         with calls.marks_apart():
-            return taken_and_explained(Run(calls, run.space.bounds), item, schedule)
+            scenario = run.space.scenario if item == "SendProgress" else None
+            return taken_and_explained(Run(calls, run.space.bounds, scenario), item, schedule)
     return explain(run.decoder, bit, name, schedule, before, after)
 
 

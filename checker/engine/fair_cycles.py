@@ -10,6 +10,7 @@ it.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -49,6 +50,10 @@ class Lasso(NamedTuple):
 
     start: int
     actions: list[int]
+
+
+CycleFinder = Callable[[Search, list[Rows], bool], Lasso | None]
+"""A function like `find_lasso`."""
 
 
 @kernel
@@ -108,10 +113,11 @@ def list_edges(
             edges.size[0] = new + 1
 
 
-def find_lasso(search: Search, halves: list[Rows], split: bool) -> Lasso | None:
+def find_lasso(search: Search, halves: list[Rows], split: bool, bit: int | None = None) -> Lasso | None:
     """A fair cycle of states that lack a delivery, from all states of a finished search; None if there is none.
 
-    `split`: whether a row's half is the first bit of its hash; else all rows are in the first half.
+    `split`: whether a row's half is the first bit of its hash; else all rows are in the first half. With the `bit`
+    of Agreement, another process must have delivered the message.
     """
     edges = _edges(search, halves, split)
     inner = edges.target >= 0
@@ -128,8 +134,11 @@ def find_lasso(search: Search, halves: list[Rows], split: bool) -> Lasso | None:
     _, component = connected_components(graph, connection="strong")
     inside = np.zeros(len(edges.source), bool)
     inside[inner] = component[sources[inner]] == component[targets]
+    representative = nodes[np.unique(component, return_index=True)[1]]
     for chosen in _fair_components(component, sources, inside, edges.duty):
-        return _cycle(nodes, component == chosen, sources, inner, targets, inside, edges)
+        number = representative[chosen]
+        if bit is None or len(search.judge.across.wrong_rows(bit, halves[number & 1].row[number >> 1][None])):
+            return fair_cycle_in(nodes, component == chosen, sources, inner, targets, inside, edges)
     return None
 
 
@@ -138,12 +147,16 @@ def _edges(search: Search, halves: list[Rows], split: bool) -> Edges:
     worker = search.workers[0]
     total = 2 * max(int(half.size[0]) for half in halves)
     block = max(2, min(BLOCK, 1_000_000 // search.most_successors))
+    has_arrivals = search.space.script.arrived.any()
     for begin in range(0, total, block):
         room = new_edges(block * search.most_successors)
         search.prepare(worker, 1)
         list_edges(halves[0], halves[1], split, begin, min(begin + block, total), room, *search.tables(worker))
         size = int(room.size[0])
         append(edges, *(column[:size] for column in room[:-1]))
+        for number in np.unique(room.source[:size][room.target[:size] >= 0]) if has_arrivals else ():
+            for packet in search.held_by_scenario(halves[number & 1].row[number >> 1]):  # enabled, and never taken
+                append(edges, *np.array([[number], [-1], [-1], [packet]]))
         if search.watch.must_stop(search.states, search.transitions, 0, search.depth):
             raise BrokenOff
     size = int(edges.size[0])
@@ -174,7 +187,7 @@ def _fair_components(component: Array, sources: Array, inside: Array, duty: Arra
     return [int(c) for c in cyclic.tolist() if c not in unfair]
 
 
-def _cycle(
+def fair_cycle_in(
     nodes: Array, chosen: Array, sources: Array, inner: Array, targets: Array, inside: Array, edges: Edges
 ) -> Lasso:
     """A short fair cycle in one component."""

@@ -19,19 +19,19 @@ from .decoding import Decoder
 MORE_PROCESSES = "that takes --processes 4, or --self network to make senders deliver their own messages too"
 NO_PAIR = "nothing was judged: no two processes ever delivered the same two messages"
 ONE_SENDER = "only messages of the same sender were compared, since no two processes shared messages of two senders"
-NO_REST = "nothing was judged: after a delivery, no run reaches a state in which nothing more can happen"
 
 
 class GlobalJudge:
     """Judges TotalOrder and the user's global properties, and finds the rows that may violate Agreement.
 
-    `items` are the properties by their bits. `rested` is set by the search when a run ends after a delivery.
+    `items` are the properties by their bits. The search adds the bit of a liveness property to `pending` when it meets
+    a state that would violate the property if a run stayed there.
     """
 
     def __init__(self, decoder: Decoder, properties: tuple[str | UserProperty, ...], bits: dict[str, int]) -> None:
         self.decoder, self.space = decoder, decoder.space
         self.items = {bits[name_of(item)]: item for item in properties if is_global(item)}
-        self.rested = False
+        self.pending: set[int] = set()
         self._most_senders = 0
         self._answers: dict[int, dict[bytes, bool]] = {bit: {} for bit in self.items}
         self._sequences: dict[tuple[Message, ...], int] = {}
@@ -51,18 +51,10 @@ class GlobalJudge:
             wrong.append(answers[key])
         return np.flatnonzero(np.array(wrong, bool)[inverse])
 
-    def with_deliveries(self, rows: Array) -> Array:
-        """The rows in which some process has delivered a message."""
-        own = self.space.pasts.own[self.space.locals.past[rows[:, : self.space.processes]]]
-        chosen: Array = rows[own.any(axis=(1, 2))]
-        return chosen
-
     def qualified(self, result: PropertyResult) -> PropertyResult:
         """The verdict `holds` becomes `incomplete`, or gets a note, where the bound left little to compare."""
         if result.verdict != "holds":
             return result
-        if result.name == "Agreement" and not self.rested:
-            return replace(result, verdict="incomplete", note=NO_REST, empty=True)
         if result.name != "TotalOrder" or self._most_senders > 1:
             return result
         if not self._most_senders:

@@ -3,23 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
 from ..errors import ModelError
+from ..properties import LIVENESS
 from ..result import Schedule
-from .arrays import FULL, Array, Rows, new_table, reserve
+from .arrays import DOWN, FULL, Array, Rows, new_table, reserve
 from .decoding import Decoder
 from .enabled_actions import Missing
 from .limits import Watch
-from .local_verdicts import STUCK
 from .property_bits import UserJudge
 from .rows import Found, Scratch, Successors
 from .space import StateSpace
 from .successors import ALTERNATIVES, expand_rows
 from .visited import refill_rows
-from .witnesses import undelivered
+
+if TYPE_CHECKING:
+    from .fair_cycles import CycleFinder
 
 BLOCK = 8192
 """Rows expanded before the search checks its limits and computes missing local steps."""
@@ -103,8 +105,8 @@ class Search:
         reached: Array = objects.reached[: objects.size[0]]
         return reached
 
-    def lasso(self) -> tuple[list[int], list[int]] | None:
-        """The actions that lead to a fair cycle without delivery, and those of the cycle; None without one."""
+    def lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+        """Return the actions that lead to the cycle that `find` finds, and those of the cycle; None without one."""
         return None
 
     @property
@@ -259,29 +261,58 @@ class Search:
         for bit, item in across.items.items():
             if bit in self.hits or not len(rows):
                 continue
-            if item != "Agreement":
-                wrong = across.wrong_rows(bit, rows)
+            if item == "SendProgress":
+                wrong = np.flatnonzero(self.refused_sends(rows).any(axis=1))
             else:
-                resting = self._resting(rows)
-                across.rested = across.rested or len(across.with_deliveries(rows[resting])) > 0
-                wrong = resting[across.wrong_rows(bit, rows[resting])]
+                wrong = across.wrong_rows(bit, rows)
+            if item in LIVENESS and len(wrong):
+                across.pending.add(bit)
+                wrong = wrong[self._quiescent(rows[wrong])]
             if len(wrong):
                 self.hits[bit] = hit_at(int(wrong[0]))
 
-    def _resting(self, rows: Array) -> Array:
-        """The places of the rows in which only faults can happen, and sends that no scenario demands."""
+    def refused_sends(self, rows: Array) -> Array:
+        """Return the sends that the bound allows but that have no transition: Booleans (rows, processes * width)."""
+        space, system = self.space, self.space.system
+        locals_, processes = rows[:, : system.processes], np.arange(system.processes)
+        sent = space.locals.sent[locals_]
+        may_send = (sent < system.most_sends_each) & (space.locals.model[locals_] != DOWN)
+        may_send &= sent.sum(axis=1, keepdims=True) < system.most_sends
+        choices = space.choices >= 0
+        if len(space.script.on):
+            line = processes, np.minimum(sent, system.most_sends_each - 1)
+            may_send &= ~(space.script.after[line] & ~space.pasts.own[space.locals.past[locals_]]).any(axis=2)
+            choices = space.script.choice[line][:, :, None] == np.arange(system.width)
+        refused: Array = (may_send[:, :, None] & choices).reshape(len(rows), -1)
+        asking = np.flatnonzero(refused.any(axis=1))
+        found = self._expanded(rows[asking]).successors
+        place = found.action[: found.size[0]] // ALTERNATIVES
+        sends = np.flatnonzero(place < refused.shape[1])
+        refused[asking[found.parent[sends] >> 1], place[sends]] = False
+        return refused
+
+    def progress_steps(self, rows: Array) -> tuple[Array, Array, Array]:
+        """Return all transitions except faults and unscripted sends: their indices in `rows`, actions and new rows."""
         found, system = self._expanded(rows).successors, self.space.system
         size, n = int(found.size[0]), system.processes
         place = found.action[:size] // ALTERNATIVES - n * system.width  # the layout is described in `successors`
         moves = np.where(place < 0, len(self.space.script.on) > 0, (place <= n) | ((place > 3 * n) & (place % 3 == 1)))
-        resting = np.setdiff1d(np.arange(len(rows)), found.parent[:size][moves] >> 1)
-        if len(self.space.script.on):  # a packet that only the scenario holds back could still be received
-            resting = resting[[self._rests_in_scenario(row) for row in rows[resting]]]
-        return resting
+        return found.parent[:size][moves] >> 1, found.action[:size][moves], found.row[:size][moves]
 
-    def _rests_in_scenario(self, row: Array) -> bool:
-        is_stuck = bool(self._expanded(row[None]).found.mask[0] & STUCK)
-        return is_stuck or not undelivered(self.decoder.whole_state(row))
+    def held_by_scenario(self, row: Array) -> list[int]:
+        """Return the packets of a row whose receipt only an `arrive` line of the scenario prevents."""
+        if not self.space.script.arrived.any():
+            return []
+        worker, system = self._expanded(row[None]), self.space.system
+        places = worker.successors.action[: worker.successors.size[0]] // ALTERNATIVES
+        first = system.processes * (system.width + 3) + 1
+        packets = enumerate(row[system.head :].tolist())
+        return [packet for i, packet in packets if packet and worker.scratch.allowed[i] and first + 3 * i not in places]
+
+    def _quiescent(self, rows: Array) -> list[int]:
+        """Return the indices of the rows in which no progress step is enabled."""
+        still = np.setdiff1d(np.arange(len(rows)), self.progress_steps(rows)[0])
+        return [index for index in still.tolist() if not self.held_by_scenario(rows[index])]
 
     def collect(self, found: Found, depth_of: Callable[[int], int]) -> None:
         """Take over the violations that a kernel has noted and that are the first of their kind."""

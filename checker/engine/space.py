@@ -62,6 +62,7 @@ class StateSpace(Storage):
     def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, judge_facts: bool) -> None:
         self.calls = calls
         self.bounds = bounds
+        self.scenario = scenario
         self.processes = bounds.processes
         self.per_process = bounds.per_process
         self.sets, self.choices = destination_choices(bounds, scenario)

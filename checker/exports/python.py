@@ -81,6 +81,8 @@ def _judged(trace: Trace) -> list[str]:
     """The property that the run violates, where it is judged after each step: not that of a run which goes on for ever,
     nor the user's own, whose file a program would run because a trace names it."""
     property = trace.violation.property if trace.violation else None
+    if trace.loop is not None:
+        return []
     return [property] if property in {*AT_DELIVERIES, "NoNeedlessDelay", "Minimality", *ACROSS, *CLAIMS} else []
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from .audit import AUDIT
 from .exploring import EXPLORATION, LEVEL, QUERY
-from .parts import BOUNDS, COMPARISON, Format, compared, compared_model, differences, measured
+from .parts import BOUNDS, COMPARISON, SENDING, Format, compared, compared_model, differences, measured
 from .proofs import BOUNDED, MINIMAL, PROOFS, THEOREM
 from .seeking import SEEK, SHRUNK
 from .silence import SILENCE
@@ -103,6 +103,7 @@ RESULT = Format(
         "labels[].changed": "executions that changed the variable it rewrites; null where it rewrites none",
         "labels[].waited": "calls in which it made a packet wait; null if it is no wait condition",
         "notes": "remarks",
+        **SENDING,
     },
 )
 

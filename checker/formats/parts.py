@@ -42,6 +42,16 @@ BOUNDS = {
     "bounds.restarts": "restarts of crashed processes, at most",
 }
 
+SENDING = {
+    "warnings": "the warnings under the verdict, a string for each",
+    "sending": "how far the algorithm lets processes send within the bound; null if the search ended early",
+    "sending.allowed": "the most sends that the bound permits in one run",
+    "sending.reached": "the most sends in any run; null if undecided",
+    "sending.blocked": "whether a sender can be blocked for ever, which violates SendProgress; null if undecided",
+    "sending.explanation": "which send is blocked, or null",
+    "sending.stopped": "what stopped the search for these figures, or null",
+}
+
 COMPARISON = {
     "comparison": "the figures of both side by side, or null without TLC",
     "comparison[].what": "the name of the figure: verdict, distinct states, ...",

@@ -10,7 +10,7 @@ from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..coverage import settled
 from ..engine.compiled import compilation_notes
-from ..engine.covered import judged_in
+from ..engine.covered import judged_in, refuses_sends
 from ..engine.explore import MINIMALITY_NEEDS_FACTS
 from ..engine.limits import Limits, Watch
 from ..engine.past_detail import FULL
@@ -101,5 +101,7 @@ def explore_histories(
             shortest=is_shortest,
             notes=(*compilation_notes(), *check.notes(), *label_notes),
             judged=judged_there,
+            exhaustive=check.closure.complete,
+            refuses_sends=refuses_sends(space),
             effort=check.closure.effort if isinstance(check.closure, ProtocolClosure) else 0,
         )

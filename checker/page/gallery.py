@@ -24,6 +24,7 @@ FAILURES = {
     "CausalOrder": "A message is delivered too early",
     "Delivery": "A message is never delivered",
     "TotalOrder": "Two processes deliver in different orders",
+    "SendProgress": "A sender is blocked for ever",
     "Agreement": "Only some destinations deliver a message",
     "Integrity": "A message is delivered twice",
     "NoNeedlessDelay": "A message waits without need",

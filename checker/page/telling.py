@@ -15,6 +15,7 @@ MEANINGS = {
     "Delivery": "No run gets stuck while a message is undelivered, and none goes on for ever without delivering it.",
     "TotalOrder": "Two processes that deliver the same two messages deliver them in the same order.",
     "Agreement": "If one process delivers a message, every destination that stays up delivers it too.",
+    "SendProgress": "No process that may still send is refused for ever.",
     "Integrity": "A message is delivered at most once at a process.",
     "NoNeedlessDelay": "A message whose causal predecessors have all been delivered at a process can be "
     "delivered there.",

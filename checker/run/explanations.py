@@ -16,7 +16,7 @@ from .across import gap, inversion
 from .judge import Judge
 from .local import is_due
 from .property_words import refusal
-from .violations import waits_needlessly
+from .violations import Loop, refused_sends, waits_needlessly
 
 Holder = tuple[str, int, frozenset[Any], frozenset[Any]]
 """Who holds facts, in words and by its process; those that it holds, and those that are required there."""
@@ -36,6 +36,33 @@ def taken_and_explained(run: Run, item: str | UserProperty, schedule: Schedule) 
     return explained(run, name_of(item), schedule, last)
 
 
+def explain_lasso(run: Run, property: str, schedule: Schedule, stem: int) -> Witness:
+    """Take `schedule` in the new `run`, and say how repeating all but its first `stem` steps violates the property."""
+    loop = Loop(property)
+    for event in schedule[:stem]:
+        run.take(event)
+    loop.see(run, None)
+    for event in schedule[stem:]:
+        loop.see(run, run.take(event))
+    steps = len(schedule) - stem
+    text = f"the last {'step' if steps == 1 else f'{steps} steps'} can go on for ever, fairly, and"
+    if property == "SendProgress":
+        text = f"the algorithm takes steps for ever, but {_refused_send(run, *loop.refused[0])}"
+        return Witness(schedule, text, loop.refused[0][0], loop=stem)
+    if property == "Agreement" and (lack := gap(run.deliveries, run.down)):
+        text += f" process {lack.lacks} never delivers {name(lack.message[:2])}, which process {lack.has} has delivered"
+        return Witness(schedule, text, lack.lacks, lack.message[:2], loop=stem)
+    left = run.undelivered()
+    listed = ", ".join(f"{name(message)} to {to}" for message, to in left)
+    return Witness(schedule, f"{text} these are never delivered: {listed}", left[0][1], left[0][0], loop=stem)
+
+
+def _refused_send(run: Run, process: int, dests: frozenset[int]) -> str:
+    sent = run.locals[process].sent
+    after = f" after its {'first message' if sent == 1 else f'first {sent} messages'}" if sent else ""
+    return f"process {process} cannot send to {','.join(map(str, sorted(dests)))}{after}"
+
+
 def explained(run: Run, property: str, schedule: Schedule, last: StepTaken | None = None) -> Witness:
     """What is wrong at the end of `run`, which took `schedule`; `last` is its last step, where it may be another than
     a receipt that delivers too early."""
@@ -47,6 +74,8 @@ def explained(run: Run, property: str, schedule: Schedule, last: StepTaken | Non
             p, q, first, second = q, p, second, first
         text = f"process {p} delivers {name(first)} before {name(second)}, but process {q} delivers {name(second)}"
         return Witness(schedule, f"{text} before {name(first)}", q, first)
+    if property == "SendProgress" and (refused := refused_sends(run)):
+        return Witness(schedule, f"the system is quiescent, and {_refused_send(run, *refused[0])}", refused[0][0])
     if property == "Agreement" and (lack := gap(run.deliveries, run.down)):
         text = f"process {lack.has} has delivered {name(lack.message[:2])}, but process {lack.lacks} has not"
         return Witness(schedule, f"nothing can happen any more; {text}", lack.lacks, lack.message[:2])

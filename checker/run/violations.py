@@ -22,6 +22,8 @@ def broken_at_end(run: Run, property: str) -> bool | None:
         return inversion(run.deliveries) is not None
     if property == "Agreement":
         return gap(run.deliveries, run.down) is not None and not run.moves()
+    if property == "SendProgress":
+        return not run.moves() and bool(refused_sends(run))
     if property == "Delivery":
         return bool(run.undelivered()) and not run.moves()
     if property == "NoNeedlessDelay":
@@ -35,25 +37,38 @@ def broken_at_end(run: Run, property: str) -> bool | None:
     return None
 
 
+def refused_sends(run: Run) -> list[tuple[int, frozenset[int]]]:
+    """Return (process, destinations) for each send that bounds and scenario allow, but that is not enabled."""
+    enabled = {event[:2] for event in run.enabled_sends()}
+    sends = ((p, dests) for p in run.processes for dests in run._candidate_dests(p))
+    return [send for send in sends if send not in enabled and not run._why_not_send(*send)]
+
+
 Duty = Content | int | SendEvent | None
 """What must not stay enabled for ever and never happen: the receipt of a packet, the steps of a process by itself, a
 send that a scenario asks for, the joint steps (None)."""
 
 
 class Loop:
-    """The end of a lasso, watched while it is executed: does it return, and is it a fair run that delivers nothing?"""
+    """Monitors the loop of a lasso while it is executed, for one liveness property."""
 
-    def __init__(self) -> None:
+    def __init__(self, property: str = "Delivery") -> None:
+        self._property = property
         self._first: tuple[object, ...] | None = None
         self._always: set[Duty] = set()
         self._done: set[Duty] = set()
+        self.refused: list[tuple[int, frozenset[int]]] = []
+        """The sends that every state of the loop refuses."""
 
     def see(self, run: Run, taken: StepTaken | None) -> None:
         """The next state of the loop, its first one included, and the step of the loop that led to it."""
         enabled = set(_duties(run))
         if taken is None:
             self._first, self._always = run.global_state(), enabled
+            self.refused = refused_sends(run) if self._property == "SendProgress" else []
             return
+        if self.refused:
+            self.refused = [send for send in refused_sends(run) if send in self.refused]
         self._always &= enabled
         if isinstance(taken.event, ReceiveEvent) and taken.taken is not None:
             self._done.add(taken.taken.key)
@@ -63,10 +78,10 @@ class Loop:
             self._done.add(None)
 
     def starves(self, run: Run) -> bool:
-        """Whether the run, at its end, is where the loop began, some message is undelivered, and what was enabled all
-        the time was done (weak fairness)."""
+        """Return whether the run is back at the loop start, after a weakly fair loop that violates the property."""
+        waiting = {"Agreement": gap(run.deliveries, run.down), "SendProgress": self.refused}
         is_fair = self._always <= self._done and not run.stopped_timers()
-        return run.global_state() == self._first and bool(run.undelivered()) and is_fair
+        return run.global_state() == self._first and bool(waiting.get(self._property, run.undelivered())) and is_fair
 
 
 def _duties(run: Run) -> Iterator[Duty]:

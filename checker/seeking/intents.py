@@ -73,7 +73,7 @@ def follow(
     """
     try:
         run = Run(calls, bounds)
-        execution = _Execution(run, judge, property, Loop() if lasso else None)
+        execution = _Execution(run, judge, property, Loop(property) if lasso else None)
         found = not lasso and property in judge.wrong_at_start(run)
         found = found or any(execution.do(intent) for intent in script) or execution.closes()
     except (ModelError, ConfigurationError):
@@ -151,7 +151,7 @@ class _Execution:
         return self._property == "Delivery" and self._judge.is_stuck(self.run)
 
     def closes(self) -> bool:
-        """Whether the run has returned to where its loop began, and is a fair run that delivers nothing."""
+        """Whether the run has returned to where its loop began, and is a fair run that violates the property."""
         return self._loop is not None and self.stem is not None and self._loop.starves(self.run)
 
     def _enter_loop(self, intent: Intent) -> None:

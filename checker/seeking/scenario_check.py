@@ -11,7 +11,7 @@ from ..engine import Limits
 from ..errors import PrecedeError, UsageError
 from ..exploration import examine
 from ..loading import LoadedModel, load_model
-from ..properties import UserProperty, select_properties
+from ..properties import UserProperty, name_of, select_properties
 from ..question import Question
 from ..run import Run
 from ..run.judge import Judge
@@ -58,7 +58,7 @@ def _why_not(trace: Trace, text: str, loaded: LoadedModel) -> str | None:
     bounds = scripted_bounds(scenario, trace.bounds)
     run = Run(ModelCalls(loaded, bounds), bounds, scenario)
     item = _judged(trace, loaded)
-    judge, loop = Judge(() if item is None else (item,)), Loop()
+    judge, loop = Judge(() if item is None else (item,)), Loop(name_of(item or "Delivery"))
     wrong = judge.wrong_at_start(run)
     for number, event in enumerate(trace.schedule[: trace.violated_after]):
         if number == trace.loop:

@@ -60,7 +60,8 @@ class Shrinking:
                 found = self._reduced(found, reduction)
         bounds, script = renumbered(found.bounds, found.script)
         same = self._follow(bounds, script, found.loop is not None)
-        return fitted(same if same is not None and measure(same) <= measure(found) else found)
+        best = same if same is not None and measure(same) <= measure(found) else found
+        return fitted(best, spare_sends=int(self.property == "SendProgress"))  # the bound must allow the refused send
 
     def _reduced(self, found: Followed, reduction: Reduction) -> Followed:
         """Apply one reduction repeatedly, as long as it gives a smaller violating run."""
@@ -104,10 +105,10 @@ def measure(found: Followed) -> Measure:
     return found.bounds.processes, len(sends), len(found.schedule), dests, alternatives
 
 
-def fitted(found: Followed) -> Followed:
-    """The same run within bounds that allow no more sends and faults than it has."""
+def fitted(found: Followed, spare_sends: int = 0) -> Followed:
+    """The same run within bounds that allow no more sends and faults than it has, plus `spare_sends`."""
     kinds = [event.kind for event in found.schedule if isinstance(event, FaultEvent)]
-    sends = max(1, sum(isinstance(event, SendEvent) for event in found.schedule))
+    sends = max(1, spare_sends + sum(isinstance(event, SendEvent) for event in found.schedule))
     bounds = replace(
         found.bounds,
         sends=sends,

@@ -11,13 +11,12 @@ from ..calls import ModelCalls
 from ..engine import Limits, Progress
 from ..engine.limits import Watch
 from ..errors import HOLDS, INCOMPLETE
-from ..event_text import name
 from ..formats import SHRUNK
 from ..loading import LoadedModel
 from ..properties import UserProperty, name_of
 from ..result import Witness
 from ..run import Run
-from ..run.explanations import taken_and_explained
+from ..run.explanations import explain_lasso, taken_and_explained
 from ..trace import Trace, record
 from .intents import Followed
 from .shrinking import Shrinking, measure
@@ -150,13 +149,7 @@ def recorded(loaded: LoadedModel, found: Followed, item: str | UserProperty, sou
 def _explained(run: Run, found: Followed, item: str | UserProperty) -> Witness:
     if found.loop is None:
         return taken_and_explained(run, item, found.schedule)
-    for event in found.schedule:
-        run.take(event)
-    left = run.undelivered()
-    listed = ", ".join(f"{name(message)} to {to}" for message, to in left)
-    steps = len(found.schedule) - found.loop
-    text = f"the last {steps} steps can go on for ever, fairly, and these are never delivered: {listed}"
-    return Witness(found.schedule, text, left[0][1], left[0][0], None, found.loop)
+    return explain_lasso(run, name_of(item), found.schedule, found.loop)
 
 
 def lines(small: Shrunk) -> Iterator[str]:

@@ -17,7 +17,16 @@ from ..trace import Trace, record
 
 LONGEST = 300
 """So many steps are taken by hand, at most."""
-JUDGED = ("CausalOrder", "Integrity", "TotalOrder", "NoNeedlessDelay", "Minimality", "Agreement", "Delivery")
+JUDGED = (
+    "CausalOrder",
+    "Integrity",
+    "TotalOrder",
+    "NoNeedlessDelay",
+    "Minimality",
+    "Agreement",
+    "Delivery",
+    "SendProgress",
+)
 """The properties, in this order. The first step that breaks one is the violation of the run, and stays it."""
 
 

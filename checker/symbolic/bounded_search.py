@@ -12,7 +12,7 @@ from precede.proofs.bounded import search
 
 from ..errors import UsageError
 from ..question import MOST_STEPS, MOST_Z3_PROCESSES, Question
-from ..report import aligned, assumptions
+from ..report import aligned, assumptions, unchecked_order
 from .bounded import BoundedResult, algorithm_of, judged, witness_of
 
 
@@ -73,4 +73,5 @@ def sentence(result: BoundedResult) -> str:
         if empty and not result.stopped:
             return f"incomplete: {empty}; {assumptions(result.bounds)}"
         return f"incomplete: {result.stopped} stopped the search; no violation found so far in {runs}"
-    return f"holds within the bound: for all {runs}; nothing is said of longer runs"
+    unchecked = unchecked_order(found.name for found in result.findings)
+    return f"holds within the bound: for all {runs}; nothing is said of longer runs{unchecked}"

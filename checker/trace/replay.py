@@ -14,7 +14,7 @@ from ..loading import LoadedModel, load_model
 from ..loading.digest import digest_of
 from ..programs import Program
 from ..programs.model import NAME
-from ..properties import select_properties
+from ..properties import LIVENESS, select_properties
 from ..run import ImpossibleStep, Run
 from ..run.judge import Judge
 from ..run.violations import AT_DELIVERIES, Loop, broken_at_end
@@ -115,7 +115,7 @@ def _compare(trace: Trace, run: Run) -> _Comparison:
         if not same(now, recorded):
             found.differs(0, f"the initial state of process {process}: {between(recorded, now)}")
     property = trace.violation.property if trace.violation else ""
-    judge = _judge_of(trace, run)
+    judge, found.loop = _judge_of(trace, run), Loop(property)
     found.wrong = judge.wrong_at_start(run)
     found.broken = broken_at_end(run, property)
     if trace.loop == 0:
@@ -155,7 +155,7 @@ def _violation(trace: Trace, run: Run, found: _Comparison) -> str:
         return "there" if property in found.wrong else "gone"
     broken = found.broken
     if broken is not None and trace.loop is not None:
-        broken = found.loop.starves(run) if property == "Delivery" else None
+        broken = found.loop.starves(run) if property in LIVENESS else None
     return "not judged" if broken is None else "there" if broken else "gone"
 
 

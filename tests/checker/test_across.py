@@ -94,7 +94,7 @@ def test_a_property_sees_once_each_combination_that_plain_runs_reach(model, opti
 def test_a_bound_that_leaves_nothing_to_compare_is_told():
     assert check("rst", dests="unicast", property="TotalOrder").verdict == "incomplete"
     assert "that takes --processes 4" in check("rst", processes=3, property="TotalOrder")
-    assert check("serialised-broadcast", sends=1, property="Agreement").verdict == "incomplete"  # the token never rests
+    assert check("serialised-broadcast", sends=1, property="Agreement").holds  # on cycles: the token never rests
 
 
 @pytest.mark.parametrize("options", [{"engine": "histories"}, {"symmetry": True}], ids=str)

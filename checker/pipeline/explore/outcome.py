@@ -12,7 +12,7 @@ from ...bounds import Bounds
 from ...calls import ModelCalls
 from ...coverage import settled
 from ...engine.compiled import compilation_notes
-from ...engine.covered import judged_in
+from ...engine.covered import judged_in, refuses_sends
 from ...engine.decoding import Decoder
 from ...engine.explore import MINIMALITY_NEEDS_FACTS, judged_result, never_delivered
 from ...engine.fair_cycles import find_lasso
@@ -163,6 +163,8 @@ def explore_on_spark(
         scenario=scenario.name if scenario else None,
         notes=(*compilation_notes(), *lost, *run_notes(run)),
         judged=judged_there,
+        exhaustive=run.complete,
+        refuses_sends=refuses_sends(space),
     )
 
 

@@ -1,0 +1,40 @@
+"""A long run that looks for a sender that is blocked only after many messages, as by a window that never reopens."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from random import Random
+
+from ..calls import ModelCalls
+from ..result import SendEvent
+from ..run import Run
+from ..run.explanations import explained
+
+SENDS = 300
+"""Enough to overflow a byte."""
+SEMANTIC_SENDS = 20
+"""Under semantic order a send has an alternative for each earlier event, which makes long runs slow."""
+STEPS_PER_SEND = 8
+
+
+def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str | None:
+    """Return the explanation of a violation of SendProgress in a long run, or None, which proves nothing.
+
+    Process 1 sends to one destination set whenever it can. While it is refused, random progress steps are taken.
+    `tick` gets a progress text, and may raise to stop the search.
+    """
+    bounds = replace(calls.bounds, sends=SEMANTIC_SENDS if calls.model.semantic else SENDS, sends_per_process=None)
+    run, random = Run(ModelCalls(calls.loaded, bounds), bounds), Random(0)
+    send = SendEvent(1, bounds.destination_sets(1)[0])
+    for _ in range(STEPS_PER_SEND * bounds.sends):
+        tick("looking for a blocked sender in a long run")
+        if run.locals[1].sent == bounds.sends:
+            break
+        if run.ways_to_send(1, send.dests):
+            run.take(send)
+        elif steps := (*run.enabled_receives(), *run.enabled_internals(), *run.enabled_joints()):
+            run.take(random.choice(steps))
+        else:
+            return explained(run, "SendProgress", ()).explanation
+    return None

@@ -1,0 +1,64 @@
+"""Vacuity checks on the result of any engine: unfinished scenarios, blocked senders and unreached sends."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import nullcontext
+from dataclasses import replace
+
+from .engine.limits import Limits, Watch
+from .engine.vacuity_searches import search_sending, why_unfinished
+from .progress import Progress
+from .question import Question
+from .result import Result, Sending
+
+MAX_STATES = 1_000_000
+"""The search for blocked senders may visit this many global states, or as many as the check itself stored."""
+MAX_STATES_AFTER_WALKS = 50_000
+"""The same after random walks, which are chosen where the state space is too large."""
+
+OnProgress = Callable[[Progress], None] | None
+
+
+def require_finished_scenario(question: Question, result: Result, on_progress: OnProgress = None) -> Result:
+    """Return the result with each `holds` changed to `incomplete` if no run finishes the question's scenario."""
+    if question.scenario is None or all(p.verdict != "holds" for p in result.properties):
+        return result
+    with question.calls.marks_apart(), _watch(question, result, None, on_progress) as watch:
+        reason = why_unfinished(question.calls, question.bounds, question.scenario, watch)
+    result = replace(result, seconds=result.seconds + watch.seconds)
+    if reason is None:
+        return result
+    properties = tuple(
+        replace(p, verdict="incomplete", note=reason, empty=True) if p.verdict == "holds" or p.empty else p
+        for p in result.properties
+    )
+    stopped = result.stopped or watch.reason
+    return replace(result, properties=properties, stopped=stopped, complete=result.complete and not stopped)
+
+
+def add_sending(question: Question, result: Result, on_progress: OnProgress = None) -> Result:
+    """Return the result with its field `sending`. That takes another search only if the model refused a send.
+
+    The result of a search that ended early is returned unchanged.
+    """
+    calls, bounds = question.calls, question.bounds
+    has_walked = result.search == "random" and result.verdict != "violated" and result.refuses_sends
+    if not (result.exhaustive or has_walked) or (result.stopped or "").startswith("interrupted"):
+        return result
+    senders = len(frozenset().union(*bounds.groups)) or bounds.processes
+    allowed = bounds.sends if question.scenario else min(bounds.sends, senders * bounds.per_process)
+    if not result.refuses_sends and (question.scenario is None or any(p.verdict == "holds" for p in result.properties)):
+        return replace(result, sending=Sending(allowed, reached=allowed, blocked=False))
+    stored = result.distinct_states if result.engine != "spark" and result.omission_probability is None else None
+    most = MAX_STATES_AFTER_WALKS if has_walked else max(MAX_STATES, (stored or 0) + 1)
+    with calls.program or nullcontext(), calls.marks_apart(), _watch(question, result, most, on_progress) as watch:
+        sending = search_sending(calls, bounds, question.scenario, allowed, watch)
+    return replace(result, sending=sending, seconds=result.seconds + watch.seconds)
+
+
+def _watch(question: Question, result: Result, states: int | None, on_progress: OnProgress) -> Watch:
+    """Return a watch for the time and memory that the check has left."""
+    limits = question.limits or Limits()
+    seconds = 0.0 if (result.stopped or "").startswith("interrupted") else limits.seconds
+    return Watch(replace(limits, states=states, seconds=seconds, spent=limits.spent + result.seconds), on_progress)
