@@ -18,8 +18,7 @@ import numpy as np
 from ..result import Schedule
 from .arrays import Array, Rows
 from .early_calls import EarlyCalls, suits_early_calls
-from .fair_cycles import CycleFinder
-from .search import Hit, Search, widened
+from .search import CycleFinder, Hit, Search, widened
 from .successors import expand_rows
 from .two_threads import TwoThreads
 from .visited import enter_half, half_of

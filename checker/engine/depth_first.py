@@ -9,8 +9,7 @@ import numpy as np
 
 from ..result import Schedule
 from .arrays import Array
-from .fair_cycles import CycleFinder
-from .search import Hit, Search, widened
+from .search import CycleFinder, Hit, Search, widened
 from .visited import expand_depth_first
 
 BLOCK = 256

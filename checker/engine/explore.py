@@ -25,7 +25,7 @@ from .compiled import compilation_notes
 from .covered import judged_in, refuses_sends
 from .decoding import Decoder, GlobalState, WholeState
 from .depth_first import DepthFirst
-from .fair_cycles import CycleFinder, find_lasso
+from .fair_cycles import find_lasso
 from .hash_compaction import CYCLES, Compacted
 from .limits import BrokenOff, Limits, Watch
 from .livelocks import find_livelock
@@ -33,7 +33,7 @@ from .local_verdicts import STUCK
 from .process_symmetry import Orbits
 from .property_bits import MINIMALITY_PARTS, UserJudge, bits_of
 from .random_walks import RandomWalks
-from .search import Search
+from .search import CycleFinder, Search
 from .space import StateSpace
 from .witnesses import explain, show, undelivered
 

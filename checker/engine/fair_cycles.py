@@ -10,7 +10,6 @@ it.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -20,7 +19,7 @@ from .arrays import Array, Rows, append
 from .compiled import kernel
 from .enabled_actions import is_undelivered
 from .limits import BrokenOff
-from .search import Search
+from .search import Lasso, Search
 from .successors import ALTERNATIVES, expand_row, first_packet_place
 from .visited import find_row
 
@@ -43,17 +42,6 @@ class Edges(NamedTuple):
     action: Array
     duty: Array
     size: Array
-
-
-class Lasso(NamedTuple):
-    """The number of a state, and the actions of a fair cycle through it."""
-
-    start: int
-    actions: list[int]
-
-
-CycleFinder = Callable[[Search, list[Rows], bool], Lasso | None]
-"""A function like `find_lasso`."""
 
 
 @kernel

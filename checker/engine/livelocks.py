@@ -5,9 +5,9 @@ from __future__ import annotations
 import numpy as np
 
 from .arrays import Array, Rows
-from .fair_cycles import Edges, Lasso, fair_cycle_in
+from .fair_cycles import Edges, fair_cycle_in
 from .limits import BrokenOff
-from .search import Search
+from .search import Lasso, Search
 from .successors import ALTERNATIVES
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -19,9 +19,6 @@ from .rows import Found, Scratch, Successors
 from .space import StateSpace
 from .successors import ALTERNATIVES, expand_rows
 from .visited import refill_rows
-
-if TYPE_CHECKING:
-    from .fair_cycles import CycleFinder
 
 BLOCK = 8192
 """Rows expanded before the search checks its limits and computes missing local steps."""
@@ -39,6 +36,17 @@ class Worker(NamedTuple):
     found: Found
     scratch: Scratch
     successors: Successors
+
+
+class Lasso(NamedTuple):
+    """The number of a state, and the actions of a fair cycle through it."""
+
+    start: int
+    actions: list[int]
+
+
+CycleFinder = Callable[["Search", list[Rows], bool], Lasso | None]
+"""A function like `fair_cycles.find_lasso`."""
 
 
 class Hit:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .parts import BOUNDS, Format
+from .parts import BOUNDS, SENDING, Format
 
 PROOFS = Format(
     "precede-proofs",
@@ -102,6 +102,7 @@ THEOREM = Format(
         "verdict": "proved, violated, open or outside the subset; a proof is about any number of processes and sends",
         "exit_code": "that of `precede prove`",
         "stopped": "what ended the attempt early, or null",
+        **SENDING,
         "properties": "by name",
         "properties.*.verdict": "proved, violated or open",
         "properties.*.reason": "why no proof was found, or null",

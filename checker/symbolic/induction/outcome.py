@@ -11,7 +11,8 @@ from rich.text import Text
 from ...errors import HOLDS, INCOMPLETE, VIOLATED
 from ...formats import THEOREM
 from ...question import Question
-from ...report import CHANNEL_TEXT, aligned, assumptions
+from ...report import CHANNEL_TEXT, aligned, assumptions, unchecked_order, warning_lines
+from ...result import Sending
 from ...trace import Trace
 from ...trace.text import show_run
 from ..lifting.algorithm import CONTROL, STATE
@@ -68,6 +69,12 @@ class Outcome:
     explored: int = 0
     global_states: int = 0
     seconds: float = 0.0
+    sending: Sending | None = None
+
+    @property
+    def warnings(self) -> list[str]:
+        """Blocked senders and unreached sends, found within the bound or in a long run."""
+        return self.sending.warnings if self.sending else []
 
     @property
     def names(self) -> list[str]:
@@ -134,16 +141,19 @@ class Outcome:
         if self.violated:
             runs = assumptions(self.trace.bounds if self.trace else bounds)
             yield f"violated: {', '.join(self.violated)}; in a run of {runs}"
+            yield from warning_lines(self.warnings)
             if self.trace is not None and (violation := self.trace.violation) is not None:
                 yield f"\na counterexample to {violation.property}: {violation.explanation}\n"
                 yield show_run(self.trace, differences=True)
             return
         if self.outside:
             yield str(self.outside)
+            yield from warning_lines(self.warnings)
         else:
             word = "proved" if self.verdict == "proved" else "open: neither proved nor refuted"
             order = ", ordering only messages that depend on each other" * loaded.model.semantic
-            yield f"{word} for {scope}, no self-addressed messages, no faults{order}\n"
+            yield f"{word} for {scope}, no self-addressed messages, no faults{order}{unchecked_order(self.names)}"
+            yield from (*warning_lines(self.warnings), "")
             yield from aligned([name, verdict, self._reason(name) or ""] for name, verdict in self.verdicts.items())
         if self.stopped:
             yield f"\nincomplete: {self.stopped}"
@@ -205,6 +215,8 @@ class Outcome:
             verdict=self.verdict,
             exit_code=self.exit_code,
             stopped=self.stopped,
+            warnings=self.warnings,
+            sending=self.sending and self.sending._asdict(),
             properties={
                 name: {"verdict": found, "reason": self._reason(name)} for name, found in self.verdicts.items()
             },

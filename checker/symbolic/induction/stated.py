@@ -7,7 +7,7 @@ from collections.abc import Callable
 from precede.models import Model
 
 from ...history import Sent
-from ...properties import UserProperty
+from ...properties import UserProperty, unwrap_partial
 from ..lifting import terms as f
 from ..lifting import values as v
 from ..lifting.algorithm import (
@@ -26,7 +26,7 @@ from ..lifting.algorithm import (
 )
 from ..lifting.loops import Interpreter
 from ..lifting.protocol import Protocol
-from ..lifting.scopes import Method
+from ..lifting.scopes import Method, lifted
 from ..lifting.shapes import generic
 from ..lifting.terms import INT, PROCESS, RANK, Term
 from ..lifting.values import Branch, Many, Outside, Row, Value
@@ -96,12 +96,14 @@ def fact_of(wanted: UserProperty, model: Model, algorithm: Algorithm | Protocol,
         "model": model, "process": RANK(ME), "state": generic(algorithm.state, STATE),
         "packet": packet(algorithm.control, TO), "past": run.past(holder),
     }  # fmt: skip
-    with located(place_of(wanted.function)):
+    function, args, keywords = unwrap_partial(wanted.function)
+    with located(place_of(function)):
         if wanted.kind not in ("state", "packet") or not wanted.needs <= given.keys():
             raise Outside(f"{wanted.name} is a {wanted.kind} property", "state it of one `state` or one `packet`")
         if holder == CONTROL:
             _require_no_relays(algorithm)
-        answer = run.call(wanted.function, [], {name: given[name] for name in wanted.needs})
+        bound = {name: lifted(value) for name, value in keywords.items()}
+        answer = run.call(function, list(map(lifted, args)), bound | {name: given[name] for name in wanted.needs})
         return run.fact(holder, v.truth(answer), wanted.name)
 
 

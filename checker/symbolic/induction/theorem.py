@@ -19,6 +19,7 @@ from ...progress import progress_text
 from ...properties import UserProperty, name_of, select_properties
 from ...question import Question
 from ...report import why_incomplete
+from ...seeking.blocked_senders import find_blocked_sender
 from ...seeking.found import seek
 from ...seeking.shrinking import Shrinking
 from ...seeking.smallest import recorded
@@ -46,7 +47,8 @@ FIRST_STATES = 100_000
 def hints_of(question: Question, given: Sequence[Any]) -> list[UserProperty]:
     """The hints that functions, or names such as file.py:function, stand for. Raises UsageError for other names."""
     found = []
-    for hint in select_properties(given, question.calls.model, question.calls.loaded.name) if given else ():
+    calls = question.calls
+    for hint in select_properties(given, calls.model, calls.loaded.name, beside=question.properties) if given else ():
         if isinstance(hint, str):
             raise UsageError(f"--hint {hint}: give path/to/file.py:function, or write --property {hint}")
         found.append(hint)
@@ -129,6 +131,7 @@ class _Attempt:
                 self._follow(next(ways))
                 return
             first = self._explored(question, judged)
+        outcome.sending = first.result.sending
         if first.result.verdict == "violated":
             outcome.violated = [p.name for p in first.result.properties if p.verdict == "violated"]
             outcome.trace, outcome.violation_code = first.trace, first.result.exit_code
@@ -147,6 +150,14 @@ class _Attempt:
             outcome.stopped = other.stopped
         if outcome.verdict == "open" and not outcome.stopped:
             self._seek()
+        if outcome.proved and not outcome.violated and not outcome.stopped:
+            self._seek_blocked_sender()
+
+    def _seek_blocked_sender(self) -> None:
+        """Look beyond the bound for a blocked sender, which would make the theorem true but useless."""
+        sending = self.outcome.sending
+        if sending and not sending.blocked and (explanation := find_blocked_sender(self.question.calls, self._tick)):
+            self.outcome.sending = sending._replace(blocked=True, explanation=explanation)
 
     def _follow(self, way: Approach[Any] | Outside) -> None:
         """Sample, search and check again."""
