@@ -211,6 +211,10 @@ class Result:
     sending: Sending | None = None
     """Blocked senders and unreached sends (`vacuity.add_sending`); None if they were not looked for."""
 
+    def __post_init__(self) -> None:
+        if any(p.witness is not None and p.witness.loop is not None for p in self.properties):
+            object.__setattr__(self, "shortest", False)  # no search minimises a lasso
+
     @property
     def warnings(self) -> list[str]:
         """The reasons why the verdict may mean less than it seems to."""

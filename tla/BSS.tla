@@ -67,7 +67,9 @@ Counted(v, packet) ==
 Send(i, Dests) ==
     LET sent == [V[i] EXCEPT ![i] = @ + 1]
         T(d) == sent
-    IN  /\ MaySend(i) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i)
+        /\ KeepsOwnCopy(i, Dests) =>
+            ~MayDeliver(sent, Packet(NextMessage(i, Dests), i, sent))
         /\ V' = [V EXCEPT ![i] = sent]                                      \* s1
         /\ Transmit(NextMessage(i, Dests), T)                               \* s2
 

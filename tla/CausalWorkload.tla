@@ -59,7 +59,7 @@ MaySend(i) ==
 NextMessage(i, Dests) ==
     [sender |-> i, number |-> Cardinality(SentBy(i)) + 1, dests |-> Dests]
 
-(* The sender takes its own copy within the send. *)
+(* The own copy is offered within the send. If it must wait, it stays in transit. *)
 KeepsOwnCopy(i, Dests) == Self = "at-send" /\ i \in Dests
 
 -------------------------------------------------------------------------------

@@ -73,7 +73,8 @@ Recorded(L, control, M, j) ==
 Send(i, Dests) ==
     LET M      == NextMessage(i, Dests)
         ids(j) == Identifiers(latest[i], M, j)
-    IN  /\ MaySend(i) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i)
+        /\ KeepsOwnCopy(i, Dests) => ~Ready(Packet(M, i, ids(i)))
         /\ latest' = [latest EXCEPT ![i] = WithSent(@, M)]                  \* s1
         /\ Transmit(M, ids)                                                 \* s2-s4
         /\ UNCHANGED SR

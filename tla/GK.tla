@@ -252,7 +252,8 @@ SendDepending(i, Dests, p) ==
         precedes == ShouldSemanticallyPrecede(i, p)                         \* E1
         r == Emission(i, msg, precedes)                                     \* E2-E5, E7
         SPSC(d) == CopyControl(r, MCVAfterSend(i, precedes), Ticked(i), d)
-    IN  /\ MaySend(i) /\ MayAddress(i, Dests) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i) /\ MayAddress(i, Dests)
+        /\ KeepsOwnCopy(i, Dests) => ~Ready(Packet(msg, i, SPSC(i)))
         /\ Emit(i, msg, p, precedes, r)
         /\ Transmit(msg, SPSC)                                              \* E6
         /\ UNCHANGED DELIV

@@ -209,7 +209,8 @@ CIsAfterReceive(C, packet) ==
 Send(i, Dests) ==
     LET M      == NextMessage(i, Dests)
         CIDC(j) == Control(CI[i], M, j)
-    IN  /\ MaySend(i) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i)
+        /\ KeepsOwnCopy(i, Dests) => ~Ready(Packet(M, i, CIDC(i)))
         /\ tau' = [tau EXCEPT ![i] = @ + 1]                                 \* S1
         /\ Transmit(M, CIDC)                                                \* S2-S4
         /\ CI' = [CI EXCEPT ![i] = CIAfterSend(@, M)]                       \* S2, S3, S5

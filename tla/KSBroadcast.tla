@@ -58,7 +58,8 @@ Learned(L, O, M) ==
 Send(j, Dests) ==
     LET M    == NextMessage(j, Dests)
         O(d) == LOG[j]
-    IN  /\ MaySend(j) /\ MayAddress(j, Dests) /\ ~KeepsOwnCopy(j, Dests)
+    IN  /\ MaySend(j) /\ MayAddress(j, Dests)
+        /\ KeepsOwnCopy(j, Dests) => ~Ready(Packet(M, j, O(j)))
         /\ clock' = [clock EXCEPT ![j] = @ + 1]                             \* SND(1)
         /\ Transmit(M, O)                                                   \* SND(2)
         /\ LOG' = [LOG EXCEPT ![j][j] = M.number]                           \* SND(4)

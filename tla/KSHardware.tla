@@ -55,7 +55,8 @@ Ready(packet) ==
 Send(j, Dests) ==
     LET M    == NextMessage(j, Dests)
         O(d) == Multicasted(LOG[j], M)
-    IN  /\ MaySend(j) /\ ~KeepsOwnCopy(j, Dests)
+    IN  /\ MaySend(j)
+        /\ KeepsOwnCopy(j, Dests) => ~Ready(Packet(M, j, O(j)))
         /\ clock' = [clock EXCEPT ![j] = @ + 1]                             \* SND(1)
         /\ Transmit(M, O)
         /\ LOG' = [LOG EXCEPT ![j] = LogAfterSend(@, M)]                    \* SND(3)-(5)

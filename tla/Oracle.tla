@@ -52,7 +52,8 @@ Ready(packet) ==
 Send(i, Dests) ==
     LET M    == NextMessage(i, Dests)
         A(d) == History[i]
-    IN  /\ MaySend(i) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i)
+        /\ KeepsOwnCopy(i, Dests) => ~Ready(Packet(M, i, A(i)))
         /\ Transmit(M, A)
         /\ History' = [History EXCEPT ![i] = WithSend(@, M)]
 

@@ -127,7 +127,9 @@ MayAddress(i, Dests) == PRS_1 = "a" => i \notin Dests
 Send(i, Dests) ==
     LET x      == sent[i] + 1
         CBM(d) == Carried(CB[i], Dests, d)
-    IN  /\ MaySend(i) /\ MayAddress(i, Dests) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i) /\ MayAddress(i, Dests)
+        /\ KeepsOwnCopy(i, Dests) =>
+            ~MayDeliver(Preceded(CB[i], Dests, <<i, x>>), Packet(NextMessage(i, Dests), i, CBM(i)))
         /\ sent' = [sent EXCEPT ![i] = x]                                   \* s1
         /\ Transmit(NextMessage(i, Dests), CBM)                             \* s2
         /\ CB' = [CB EXCEPT ![i] = Preceded(@, Dests, <<i, x>>)]            \* s3

@@ -110,7 +110,9 @@ MayAddress(i, Dests) == RST_3 = "a" => i \notin Dests
 Send(i, Dests) ==
     LET M     == NextMessage(i, Dests)
         ST(d) == OnCopy(SENT[i], i, Dests, d)
-    IN  /\ MaySend(i) /\ MayAddress(i, Dests) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i) /\ MayAddress(i, Dests)
+        /\ KeepsOwnCopy(i, Dests) =>
+            ~DeliveryCondition(Counted(SENT[i], i, Dests), Packet(M, i, ST(i)))
         /\ Transmit(M, ST)                                                  \* s1
         /\ SENT' = [SENT EXCEPT ![i] = Counted(@, i, Dests)]                \* s2
         /\ UNCHANGED DELIV

@@ -205,10 +205,12 @@ MayAddress(i, Dests) == SA_8 = "a" => i \notin Dests
 
 Send(i, Dests) ==
     LET m == NextMessage(i, Dests)
-    IN  /\ MaySend(i) /\ MayAddress(i, Dests) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i) /\ MayAddress(i, Dests)
         /\ \E o \in Emission(i, m) :
             LET Out(d) == o.out[d]
-            IN  /\ network' = With(network, i, Out)                         \* u1, x2
+            IN  /\ KeepsOwnCopy(i, Dests) =>
+                    ~Ready(CHOOSE packet \in Range(o.out[i]) : ~IsSignal(packet))
+                /\ network' = With(network, i, Out)                         \* u1, x2
                 /\ M' = [M EXCEPT ![i] = o.M]                               \* u2, x1
         /\ past' = [past EXCEPT ![i] = AfterSend(@, m)]
         /\ UNCHANGED <<DELIV, held>>

@@ -97,7 +97,9 @@ Advanced(clock, packet) ==
 Send(i, Dests) ==
     LET C    == Attached(i, Dests)
         A(d) == C
-    IN  /\ MaySend(i) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i)
+        /\ KeepsOwnCopy(i, Dests) =>
+            ~Reached(Ticked(T[i], i), Packet(NextMessage(i, Dests), i, C))
         /\ T' = [T EXCEPT ![i] = Ticked(@, i)]                              \* s1
         /\ Transmit(NextMessage(i, Dests), A)                               \* s2
         /\ V' = [V EXCEPT ![i] = Pairs(Dests, C.tm) @@ @]                   \* s3

@@ -148,7 +148,8 @@ SendAndTakeOwn(i, Dests) ==
         /\ UNCHANGED holds
 
 Send(i, Dests) ==
-    /\ MaySend(i) /\ ~KeepsOwnCopy(i, Dests)
+    /\ MaySend(i)
+    /\ KeepsOwnCopy(i, Dests) => KS_25own = "z" /\ ~Counts(SR[i], last[i])
     /\ IF i \in Dests \/ KS_25own = "z"
        THEN SendOwnAsWell(i, Dests)
        ELSE SendAndTakeOwn(i, Dests)

@@ -110,7 +110,8 @@ Send(i, Dests) ==
     LET M == NextMessage(i, Dests)
         s == SendingNow(M)
         Out(d) == IF d \in Dests THEN <<Packet(i, d, s, last[i])>> ELSE <<>> \* s2
-    IN  /\ MaySend(i) /\ ~KeepsOwnCopy(i, Dests)
+    IN  /\ MaySend(i)
+        /\ KeepsOwnCopy(i, Dests) => ~Ready(Packet(i, i, s, last[i]))
         /\ holds[i]                                                         \* s1
         /\ network' = With(network, i, Out)                                 \* s3
         /\ last' = [last EXCEPT ![i] = Replaced(@, M)]                      \* s4

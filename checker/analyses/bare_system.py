@@ -12,6 +12,7 @@ from ..calls import ModelCalls
 from ..identity import freeze, identical
 from ..result import Event, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
 from ..run import Run
+from ..run.rendezvous import combine_receipts
 
 
 class InTransit(NamedTuple):
@@ -81,15 +82,21 @@ class BareSystem:
         """The ways in which p can send to `dests` now, whatever the bound on sends says."""
         number = world.sent[p - 1] + 1
         world = world._replace(sent=(*world.sent[: p - 1], number, *world.sent[p:]))
-        for alternative, effect in enumerate(self._on_send(world.states[p - 1], Message(p, number, dests))):
-            after = self._after(world, p, effect)
-            for transit in effect.packets if self._rule == "rendezvous" else ():
-                if isinstance(self.packets[transit.packet], Packet):
-                    if not (effects := self._on_packet(after.states[transit.to - 1], transit.packet)):
-                        break
-                    after = self._after(after, transit.to, effects[0], transit)
-            else:
-                yield Move(SendEvent(p, dests, alternative), after, effect.messages)
+        sends = [
+            (Move(SendEvent(p, dests), self._after(world, p, effect), effect.messages), self._met(effect))
+            for effect in self._on_send(world.states[p - 1], Message(p, number, dests))
+        ]
+        for alternative, move in combine_receipts(sends, self._meet).items():
+            yield Move(SendEvent(p, dests, alternative), move.after, move.messages)
+
+    def _met(self, send: Effect) -> list[InTransit]:
+        """The packets that are received within the send."""
+        met = send.packets if self._rule == "rendezvous" else ()
+        return sorted((t for t in met if isinstance(self.packets[t.packet], Packet)), key=lambda t: t.to)
+
+    def _meet(self, move: Move, transit: InTransit) -> list[Move]:
+        effects = self._on_packet(move.after.states[transit.to - 1], transit.packet)
+        return [move._replace(after=self._after(move.after, transit.to, effect, transit)) for effect in effects]
 
     def receivable(self, world: World) -> Iterator[InTransit]:
         """The packets that both the model and the channel allow to be received now."""

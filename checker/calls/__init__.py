@@ -14,6 +14,7 @@ from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, S
 
 from ..bounds import Bounds
 from ..errors import ModelError, Stop, UsageError
+from ..incarnations import tag_message
 from ..loading import LoadedModel
 from ..loading.user_code import calls_user_code, one_line, one_thread, prints_to_stderr, raise_if_stop
 from ..programs import Program
@@ -77,10 +78,20 @@ class ModelCalls(Contract):
             raise ModelError(f"{self.loaded.name}: start does not return") from None
         return state
 
+    def build_message(self, sender: int, number: int, dests: frozenset[int], incarnation: int) -> Message:
+        """Build the argument of `send`, tagged with the sender's incarnation where restarts can reuse its number.
+
+        A program sees only names, and a direct built-in model delivers only the message that it receives.
+        """
+        message = Message(sender, number, dests)
+        if not self.bounds.restarts or self.program or (self._is_built_in and self.model.direct):
+            return message
+        return tag_message(message, incarnation)
+
     def send(self, state: State, message: Message) -> tuple[Step, ...]:
         """The steps that send `message`; none: sending is not enabled.
 
-        With `--self at-send` the sender's own copy is received in the same step, which then delivers the message.
+        With `--self at-send` the sender's own copy is received in the same step. If it must wait, it stays in transit.
         """
         steps: tuple[Step, ...] = self._call("send", self._sends, state, message)
         if self.bounds.self_addressed != "at-send" or message.sender not in message.dests:
@@ -94,10 +105,13 @@ class ModelCalls(Contract):
                 raise UsageError(
                     "--self at-send: this model does not transmit the own copy in its send; choose --self network"
                 )
-            others = tuple(packet for packet in step.packets if packet is not own)
-            for after in self.receive(step.state, own):  # its delivery is part of the send event
-                composed.append(after._replace(packets=others + after.packets, depends_on=step.depends_on))
-        return tuple(dict.fromkeys(composed))
+            index = next(index for index, packet in enumerate(step.packets) if packet is own)
+            others = step.packets[:index] + step.packets[index + 1 :]
+            composed += [  # its delivery is part of the send event
+                Step(after.state, others + after.packets, step.delivered + after.delivered, step.depends_on, after.name)
+                for after in self.receive(step.state, own)
+            ] or [step]
+        return self._distinct("send", tuple(composed))
 
     def receive(self, state: State, packet: Packet) -> tuple[Step, ...]:
         """The steps that take `packet`; none: the delivery condition does not hold yet."""

@@ -87,8 +87,12 @@ class Contract:
             if packet.sender != me or packet.to not in range(1, self.bounds.processes + 1):
                 raise self._broken(f"{method} transmits from {packet.sender!r} to {packet.to!r}: the sender is {me}")
         for message in step.delivered:
-            if not isinstance(message, Message) or me not in message.dests:
+            if not isinstance(message, Message) or not self._may_deliver(message, me):
                 raise self._broken(f"{method} delivers {_shown(message)}, which is not a message addressed to {me}")
+
+    def _may_deliver(self, message: Message, me: int) -> bool:
+        """A restarted sender may take its old message for another's. The search checks that, as Integrity."""
+        return me in message.dests or (message.sender == me and self.bounds.restarts > 0)
 
     def _check_packets(self, packets: Any, message: Message) -> None:
         if not isinstance(packets, tuple) or not all(isinstance(packet, Packet) for packet in packets):

@@ -187,6 +187,7 @@ class Messages(NamedTuple):
     sender: Array
     number: Array
     dests: Array
+    tag: Array  # see `incarnations.tag_of`
     size: Array
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable
+from itertools import count
 from typing import NamedTuple
 
 from precede.models import Message, Packet, Signal, State
@@ -11,6 +12,7 @@ from precede.models import Message, Packet, Signal, State
 from ..history import LocalEvent, Past, Sent
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
 from .arrays import Array, pair_key, place_of
+from .enabled_actions import RENDEZVOUS
 from .rows import FAULT_BITS
 from .space import StateSpace
 from .successors import ALTERNATIVES
@@ -177,8 +179,8 @@ class Decoder:
         assert self.successor is not None
         new = self.successor(row, action)
         event, taken = self._event(row, action, order)
-        if taken:
-            order.remove(taken)
+        if taken is not None:
+            del order[taken]
         added = Counter(self.in_transit(new)) - Counter(order)
         for packet in self._transmitted(row, action):
             if added[packet]:
@@ -195,7 +197,11 @@ class Decoder:
         if place < n * width:
             process, choice = divmod(place, width)
             to_itself = process + 1 in space.sets[space.choices[process, choice]]
-            return "SendAndDeliverOwn" if to_itself and space.bounds.self_addressed == "at-send" else "Send"
+            if not (to_itself and space.rules.takes_own):
+                return "Send"
+            left = self._transmitted(row, action)
+            waits = any(space.packets.event[packet] and space.packets.to[packet] == process for packet in left)
+            return "Send" if waits else "SendAndDeliverOwn"
         place -= n * width
         if place <= n:
             return "Internal" if place < n else "Joint"
@@ -204,34 +210,36 @@ class Decoder:
             return "Fault"
         return "Receive" if space.packets.event[row[space.system.head + place // 3]] else "ReceiveSignal"
 
-    def _event(self, row: Array, action: int, order: list[int]) -> tuple[Event, int]:
-        """The event of an action, and the packet that it takes out of transit, 0 for none."""
+    def _event(self, row: Array, action: int, order: list[int]) -> tuple[Event, int | None]:
+        """The event of an action, and the index in `order` of the packet that it takes out of transit."""
         space, n = self.space, self.space.processes
         place, alternative = divmod(action, ALTERNATIVES)
         width = space.system.width
         if place < n * width:
             process, choice = divmod(place, width)
-            return SendEvent(process + 1, space.sets[space.choices[process, choice]], alternative), 0
+            return SendEvent(process + 1, space.sets[space.choices[process, choice]], alternative), None
         place -= n * width
         if place < n:
-            return InternalEvent(place + 1, alternative), 0
+            return InternalEvent(place + 1, alternative), None
         if place == n:
-            return JointEvent(alternative), 0
+            return JointEvent(alternative), None
         place -= n + 1
         if place < 2 * n:
-            return FaultEvent("crash" if place < n else "restart", place % n + 1), 0
+            return FaultEvent("crash" if place < n else "restart", place % n + 1), None
         index, kind = divmod(place - 2 * n, 3)
         packet = int(row[space.system.head + index])
         channel = int(space.packets.channel[packet])
-        place = [other for other in order if space.packets.channel[other] == channel].index(packet)
+        equal_ahead = self.in_transit(row)[:index].count(packet)
+        taken = [position for position, other in enumerate(order) if other == packet][equal_ahead]
+        place = sum(int(space.packets.channel[other]) == channel for other in order[:taken])
         sender, to = divmod(channel, n)
         if kind:
-            return FaultEvent(FAULTS[kind], to + 1, sender + 1, place), packet if FAULTS[kind] == "lose" else 0
+            return FaultEvent(FAULTS[kind], to + 1, sender + 1, place), taken if FAULTS[kind] == "lose" else None
         sent = self.transit(packet).sent
         message = sent.id if sent else None
         if space.calls.model.direct and not space.bounds.duplicates:
-            return ReceiveEvent(to + 1, message, alternative), packet
-        return ReceiveEvent(to + 1, message, alternative, sender + 1, place), packet
+            return ReceiveEvent(to + 1, message, alternative), taken
+        return ReceiveEvent(to + 1, message, alternative, sender + 1, place), taken
 
     def _transmitted(self, row: Array, action: int) -> list[int]:
         """The packets that the local step of an action transmits, in their order."""
@@ -242,16 +250,40 @@ class Decoder:
         if place < n * width:
             process, choice = divmod(place, width)
             step = int(space.send_steps.items[space.locals.sends[row[process]] + choice])
+            if space.system.channel == RENDEZVOUS:
+                return self._left_by_rendezvous(row, process, step, alternative)
         elif place < n * width + n:
             step = int(space.locals.internal[row[place - n * width]])
         elif place >= n * width + 3 * n + 1 and (place - n * width - 3 * n - 1) % 3 == 0:
             packet = int(row[space.system.head + (place - n * width - 3 * n - 1) // 3])
-            local = int(row[space.packets.to[packet]])
-            step = int(space.known_steps.values[place_of(space.known_steps.keys, pair_key(local, packet))])
-        if step < 0:
-            return []
-        first = int(space.steps.first[step + alternative])
-        items: list[int] = space.local_packets.items[first : first + space.steps.length[step + alternative]].tolist()
+            step = self._receipt(int(row[space.packets.to[packet]]), packet)
+        return [] if step < 0 else self._packets_of(step + alternative)
+
+    def _left_by_rendezvous(self, row: Array, sender: int, first: int, alternative: int) -> list[int]:
+        """The packets that a rendezvous leaves in transit, in the order of transmission."""
+        steps, packets, locals_ = self.space.steps, self.space.packets, row.tolist()
+
+        def take(process: int, first: int) -> list[int]:
+            nonlocal alternative
+            ways = next(ways for ways in count(1) if steps.alternative[first + ways - 1] < 0)
+            alternative, chosen = divmod(alternative, ways)
+            locals_[process] = int(steps.next[first + chosen])
+            return self._packets_of(first + chosen)
+
+        sent = take(sender, first)
+        left = [packet for packet in sent if not packets.event[packet]]
+        for packet in sorted((packet for packet in sent if packets.event[packet]), key=lambda p: int(packets.to[p])):
+            to = int(packets.to[packet])
+            left += take(to, self._receipt(locals_[to], packet))
+        return left
+
+    def _receipt(self, local: int, packet: int) -> int:
+        known = self.space.known_steps
+        return int(known.values[place_of(known.keys, pair_key(local, packet))])
+
+    def _packets_of(self, step: int) -> list[int]:
+        first = int(self.space.steps.first[step])
+        items: list[int] = self.space.local_packets.items[first : first + self.space.steps.length[step]].tolist()
         return items
 
 

@@ -16,6 +16,7 @@ from .arrays import DOWN, Array
 from .compiled import inlined, kernel
 from .interning import held_after, intern_local, intern_packet
 from .local_verdicts import CAUSAL_ORDER, NEEDLESS_DELAY, TWICE, holds_needlessly, judge_local, judge_packet
+from .message_lookup import find_event, has_name
 from .pasts import (
     has_happened,
     intern_past,
@@ -46,6 +47,7 @@ BY_ITSELF = 2
 UNKNOWN_MESSAGE = 1
 UNKNOWN_EVENT = 2
 OTHER_DESTINATIONS = 3
+NOT_ADDRESSED = 4
 """Codes of `Rules.error`."""
 
 
@@ -78,42 +80,6 @@ class Copies(NamedTuple):
 def is_addressed(rules, sends, event, process):
     """Whether the message of `event` is addressed to this process."""
     return (rules.dest_bits[sends.dests[event]] >> np.uint64(process)) & np.uint64(1) != np.uint64(0)
-
-
-@inlined
-def newest_of(pasts, sends, past, sender, number):
-    """The newest send event in a past that models know by this sender and number; 0 for none."""
-    event = pasts.newest[past, sender]
-    while event > 0 and sends.number[event] - sends.earlier[event] != number:
-        event = pasts.newest[sends.past[event], sender]
-    return event
-
-
-@inlined
-def event_of(pasts, sends, held, items, past, hand, sender, number):
-    """The send event of the message that the model calls (sender, number); 0 if there is none.
-
-    It is `hand` (the message being sent or received), a held message, or a message in a past. After a restart numbers
-    repeat; the newest match is taken.
-    """
-    if hand > 0 and sends.sender[hand] == sender and sends.number[hand] - sends.earlier[hand] == number:
-        return hand
-    found = 0
-    while items > 0:
-        event = held.event[items]
-        if (
-            sends.sender[event] == sender
-            and sends.number[event] - sends.earlier[event] == number
-            and sends.number[event] > sends.number[found]
-        ):
-            found = event
-        items = held.rest[items]
-    if found > 0:
-        return found
-    event = newest_of(pasts, sends, past, sender, number)
-    if event == 0 and hand > 0:
-        event = newest_of(pasts, sends, sends.past[hand], sender, number)
-    return event
 
 
 class Work(NamedTuple):
@@ -156,16 +122,16 @@ def enter_step(
     first = answers.first_delivered[answer]
     for place in range(first, first + answers.delivered[answer]):
         message = delivered.items[place]
-        sender, number = messages.sender[message], messages.number[message]
-        event = event_of(pasts, sends, held, items, past, hand, sender, number)
-        if event == 0:
-            rules.error[0] = UNKNOWN_MESSAGE
+        event = find_event(pasts, sends, held, items, past, hand, messages, message, rules, kind != SENDING)
+        if event <= 0:
+            rules.error[0] = UNKNOWN_MESSAGE if event == 0 else OTHER_DESTINATIONS
             rules.error[1] = owner
             continue
-        if messages.dests[message] != sends.dests[event]:
-            rules.error[0] = OTHER_DESTINATIONS
+        is_stray = (rules.dest_bits[sends.dests[event]] >> np.uint64(owner)) & np.uint64(1) == np.uint64(0)
+        if is_stray and sends.number[event] > locals.earlier[local]:
+            rules.error[0] = NOT_ADDRESSED
             rules.error[1] = owner
-        if is_delivered(pasts, sends, per_process, past, event):
+        if is_stray or is_delivered(pasts, sends, per_process, past, event):
             flags |= TWICE
         elif not is_due(pasts, sends, past, event):
             flags |= CAUSAL_ORDER
@@ -173,6 +139,12 @@ def enter_step(
         past = past_after_delivery(pasts, sends, timelines, rules.dest_bits, per_process, past, event, own)
     added = 0
     arrives = kind == RECEIVING or (kind == SENDING and rules.takes_own)
+    if arrives and kind == SENDING:
+        for place in range(answers.first[answer], answers.first[answer] + answers.length[answer]):
+            copy = copied.items[place]
+            message = copies.message[copy]
+            if copies.to[copy] == owner and message >= 0 and has_name(sends, hand, messages, message):
+                arrives = False  # the own copy stays in transit
     if arrives and hand > 0 and is_addressed(rules, sends, hand, owner):
         added = hand
     if items > 0 or added > 0:
@@ -195,14 +167,13 @@ def enter_step(
         message = copies.message[copy]
         event = 0
         if message >= 0:
-            sender, number = messages.sender[message], messages.number[message]
-            event = event_of(pasts, sends, held, locals.held[local], past, hand, sender, number)
-            if event == 0:
-                rules.error[0] = UNKNOWN_MESSAGE
+            event = find_event(
+                pasts, sends, held, locals.held[local], past, hand, messages, message, rules, np.bool_(False)
+            )
+            if event <= 0:
+                rules.error[0] = UNKNOWN_MESSAGE if event == 0 else OTHER_DESTINATIONS
                 rules.error[1] = owner
-            elif messages.dests[message] != sends.dests[event]:
-                rules.error[0] = OTHER_DESTINATIONS
-                rules.error[1] = owner
+                event = 0
         size = packets.size[0]
         packet = intern_packet(
             packets, sends, per_process, pasts.newest.shape[1], event, copy, copies.sender[copy], copies.to[copy]

@@ -6,7 +6,9 @@ from __future__ import annotations
 
 import numpy as np
 
+from ..incarnations import NAME_ONLY
 from .compiled import inlined, kernel
+from .message_lookup import has_name
 from .pasts import is_due, past_of_deliveries
 
 CAUSAL_ORDER = 1
@@ -79,9 +81,8 @@ def holds_needlessly(pasts, sends, held, locals, local, answers, answer, deliver
                 first = answers.first_delivered[alternative]
                 for place in range(first, first + answers.delivered[alternative]):
                     message = delivered.items[place]
-                    if (
-                        messages.sender[message] == sends.sender[event]
-                        and messages.number[message] == sends.number[event] - sends.earlier[event]
+                    if has_name(sends, event, messages, message) and (
+                        messages.tag[message] == NAME_ONLY or messages.dests[message] == sends.dests[event]
                     ):
                         ready = True
                 alternative = alternative + 1 if answers.more[alternative] != 0 else -1

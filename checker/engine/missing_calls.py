@@ -10,7 +10,7 @@ from .arrays import DOWN, pair_key, place_of
 from .compiled import kernel
 from .local_steps import ASKED, UNKNOWN, WAITS
 from .native import prefetch
-from .step_batches import send_key
+from .step_batches import next_number, send_key
 
 
 @kernel
@@ -106,7 +106,7 @@ def unanswered_sends(wanted_locals, count, locals, pasts, choices, answered, wan
         local = wanted_locals[index]
         model = locals.model[local]
         owner = pasts.owner[locals.past[local]]
-        number = locals.sent[local] + 1 - locals.earlier[local]
+        number = next_number(locals, local)
         for choice in range(width):
             if choices[owner, choice] < 0 or model == DOWN:
                 continue

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from enum import StrEnum
 from typing import NamedTuple, TypeVar
 
 import numpy as np
@@ -14,6 +15,7 @@ from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..errors import ModelError
 from ..identity import freeze
+from ..incarnations import tag_of
 from .arrays import Answers, Array, Facts, Messages, Pool, append, reserve
 from .local_steps import Copies
 from .successors import ALTERNATIVES
@@ -25,8 +27,14 @@ COLUMNS = len(Answers._fields) - 1
 
 BITS = [np.uint64(1 << bit) for bit in range(64)]
 
-CRASHED = "crashed"
-"""The model state of a process that is down; its number is `arrays.DOWN`."""
+
+class _Down(StrEnum):
+    crashed = "crashed"
+
+
+CRASHED = _Down.crashed
+"""Stands for the model state of a process that is down, number `arrays.DOWN`. Test with `is`: a model may use the same
+string."""
 
 
 class Sizes(NamedTuple):
@@ -98,7 +106,7 @@ class ModelAnswers:
         self.copied = Pool(_none(), _size())
         self.delivered = Pool(_none(), _size())
         self.copy_table = Copies(_none(), _none(), _none(), _size())
-        self.message_table = Messages(_none(), _none(), _none(), _size())
+        self.message_table = Messages(_none(), _none(), _none(), _none(), _size())
         masks = (0, bounds.processes, words)
         self.state_facts = Facts(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _size())
         self.copy_facts = Facts(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _size())
@@ -166,7 +174,8 @@ class ModelAnswers:
         append(self.copy_table, _ints([c.sender - 1 for c in new]), _ints([c.to - 1 for c in new]), _ints(carried))
         named = self.messages[int(self.message_table.size[0]) :]
         dests = _ints([self._set_numbers.get(m.dests, -1) for m in named])
-        append(self.message_table, _ints([m.sender - 1 for m in named]), _ints([m.number for m in named]), dests)
+        senders, numbers = _ints([m.sender - 1 for m in named]), _ints([m.number for m in named])
+        append(self.message_table, senders, numbers, dests, _ints([tag_of(m) for m in named]))
 
     @property
     def sizes(self) -> Sizes:

@@ -15,6 +15,7 @@ import numpy as np
 
 from .arrays import Array, mix
 from .compiled import inlined, kernel
+from .local_verdicts import NEEDLESS_DELAY
 
 FAULT_BITS = 7
 """Bits of the count of each kind of fault: duplicates, losses, crashes, restarts."""
@@ -68,8 +69,11 @@ def hash_row(row, head):
 
 @kernel
 def note(found, bits, row, action):
-    """Remember the first violation of each property in `bits`."""
-    new = bits & ~found.mask[0]
+    """Remember the first violation of each property in `bits`.
+
+    A needless delay counts in rows only. Found on a step, it could hide a shorter run to another row of the level.
+    """
+    new = bits & ~found.mask[0] & ~(NEEDLESS_DELAY if action >= 0 else 0)
     if new != 0:
         found.mask[0] |= new
         for bit in range(31):

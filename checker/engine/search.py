@@ -12,12 +12,12 @@ from ..properties import LIVENESS
 from ..result import Schedule
 from .arrays import DOWN, FULL, Array, Rows, new_table, reserve
 from .decoding import Decoder
-from .enabled_actions import Missing
+from .enabled_actions import RENDEZVOUS, Missing
 from .limits import Watch
 from .property_bits import UserJudge
 from .rows import Found, Scratch, Successors
 from .space import StateSpace
-from .successors import ALTERNATIVES, expand_rows
+from .successors import ALTERNATIVES, TOO_MANY_ALTERNATIVES, expand_rows
 from .visited import refill_rows
 
 BLOCK = 8192
@@ -129,10 +129,16 @@ class Search:
         actions = 3 * space.most_packets + space.processes * (int(space.choices.shape[1]) + 3) + 1
         if space.graded:
             actions = space.most_packets + space.processes * (int(space.choices.shape[1]) + 1)
-        return actions * space.model.most_alternatives + 1
+        ways = space.model.most_alternatives
+        if space.system.channel == RENDEZVOUS:
+            combinations: int = min(ALTERNATIVES, ways ** (1 + space.model.most_transmitted))
+            return actions * ways + int(space.choices.size) * (combinations - ways) + 1
+        return actions * ways + 1
 
     def block_size(self, kept: int) -> int:
         """Rows that are expanded at a time: fewer near the limit of states, so that it is not passed by much."""
+        if self.space.system.channel == RENDEZVOUS:  # alternatives multiply, and are known only as the search goes on
+            self.block = max(1, min(self.block, 1_000_000 // self.most_successors))
         if self.watch.limits.states is None:
             return self.block
         return max(1, min(self.block, (self.watch.limits.states - kept) // self.most_successors))
@@ -191,6 +197,8 @@ class Search:
 
     def widen(self, length: int) -> None:
         """Lengthen all rows to hold more packets in transit. Raises ModelError beyond `MOST_IN_TRANSIT`."""
+        if length == TOO_MANY_ALTERNATIVES:
+            raise ModelError(f"{self.space.calls.loaded.name}: more than {ALTERNATIVES} alternatives in one rendezvous")
         if length - self.space.system.head > MOST_IN_TRANSIT:
             raise ModelError(
                 f"{self.space.calls.loaded.name}: more than {MOST_IN_TRANSIT} packets in transit: does a step transmit "

@@ -20,6 +20,7 @@ from .local_steps import (
     BY_ITSELF,
     IN_ORDER,
     NONE,
+    NOT_ADDRESSED,
     OTHER_DESTINATIONS,
     UNKNOWN_EVENT,
     Rules,
@@ -40,7 +41,7 @@ from .missing_calls import (
 from .model_answers import ModelAnswers
 from .scripts import destination_choices, script_masks
 from .second_process import Helping, nothing
-from .step_batches import prepare_receives, prepare_sends, put_steps
+from .step_batches import INCARNATION, prepare_receives, prepare_sends, put_steps
 from .storage import Storage
 
 CHANNEL_RULES = {
@@ -69,6 +70,9 @@ class StateSpace(Storage):
         self.script: Script = script_masks(bounds, scenario, self.sets, self.choices)
         self.words = -(-self.processes * self.per_process // 64)
         self.most_packets = bounds.sends * max(len(dests) for dests in self.sets) + bounds.duplicates
+        if bounds.restarts and self.per_process * INCARNATION * self.choices.size >= 2**31:
+            raise UsageError("--restart: too many sends and destination sets; lower --sends-per-process")
+        self._orders_by_events = False
         faulty = any(bounds.faults)
         own = type(calls.model)
         self.system = System(
@@ -103,7 +107,7 @@ class StateSpace(Storage):
     @property
     def graded(self) -> bool:
         """Whether all runs to a state have the same length, so that a search may forget earlier levels."""
-        return self.system.direct
+        return self.system.direct and not self.rules.takes_own  # an own copy that waits takes a step more
 
     def keep_order(self) -> None:
         """Make the order of each process's deliveries part of its state. Semantic models have it there already."""
@@ -111,6 +115,8 @@ class StateSpace(Storage):
             self.model.no_dependency = IN_ORDER
         elif not self.calls.model.direct:
             raise UsageError("the order of deliveries cannot be judged for a model that is semantic and not direct")
+        else:
+            self._orders_by_events = True
 
     def initial_row(self) -> Array:
         """The initial global state; always the same row."""
@@ -214,6 +220,8 @@ class StateSpace(Storage):
         name, process = self.calls.loaded.name, int(self.rules.error[1]) + 1
         if self.rules.error[0] == UNKNOWN_EVENT:
             raise ModelError(f"{name}: process {process} depends on an event that has not happened there yet")
+        if self.rules.error[0] == NOT_ADDRESSED:
+            raise ModelError(f"{name}: process {process} delivers its own message, which is not addressed to it")
         what = "that it has neither sent nor received"
         if self.rules.error[0] == OTHER_DESTINATIONS:
             what = "with other destinations than those that it was sent to"
@@ -231,10 +239,17 @@ class StateSpace(Storage):
 
     def answer_to_message(self, model: int, owner: int, number: int, choice: int) -> Sequence[Step]:
         """What the model answers when the application sends message `number` to a chosen destination set."""
-        return self.calls.send(self.model.states[model], self._message(owner, number, choice))
+        steps = self.calls.send(self.model.states[model], self._message(owner, number, choice))
+        if self._orders_by_events and self.rules.takes_own and any(p.to == p.sender for s in steps for p in s.packets):
+            raise UsageError(
+                "--self at-send: the order of deliveries cannot be judged for a semantic model whose own copy waits; "
+                "choose --self network"
+            )
+        return steps
 
     def _message(self, owner: int, number: int, choice: int) -> Message:
-        return Message(owner + 1, number, self.sets[self.choices[owner, choice]])
+        earlier, number = divmod(number, INCARNATION)
+        return self.calls.build_message(owner + 1, number, self.sets[self.choices[owner, choice]], earlier)
 
     def _ask_program(self, wanted: Callable[[], list[tuple[Any, Any]]], interrupted: Callable[[], bool]) -> None:
         """If the model is a program, have it answer the `wanted` pairs of a state and an input in one batch."""

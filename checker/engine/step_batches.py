@@ -5,9 +5,12 @@
 from __future__ import annotations
 
 from .arrays import DOWN, pair_key, place_of
-from .compiled import kernel
+from .compiled import inlined, kernel
 from .local_steps import RECEIVING, SENDING, WAITS, WAITS_NEEDLESSLY, is_addressed
 from .pasts import is_delivered, is_due
+
+INCARNATION = 2048
+"""The factor of the incarnation in `next_number`; larger than any message number."""
 
 
 @kernel
@@ -45,6 +48,12 @@ def put_steps(pairs, known_steps, results):
         known_steps.values[place_of(known_steps.keys, key)] = results[index]
 
 
+@inlined
+def next_number(locals, local):
+    """Return the number that the model sees on the next message, plus INCARNATION times the incarnation."""
+    return locals.sent[local] + 1 - locals.earlier[local] + INCARNATION * locals.earlier[local]
+
+
 @kernel
 def send_key(model, number, owner, choice, choices):
     """The key of one call of the model's `send`."""
@@ -66,6 +75,6 @@ def prepare_sends(wanted, answered, pasts, locals, choices, work):
         work.answer[index] = -1
         work.result[index] = WAITS
         if dests >= 0 and locals.model[local] != DOWN:
-            number = locals.sent[local] + 1 - locals.earlier[local]
+            number = next_number(locals, local)
             key = send_key(locals.model[local], number, owner, choice, choices)
             work.answer[index] = answered.values[place_of(answered.keys, key)]

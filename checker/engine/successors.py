@@ -48,6 +48,9 @@ from .rows import (
 
 ALTERNATIVES = 1024
 
+TOO_MANY_ALTERNATIVES = 1 << 30
+"""In `Missing.length`: a rendezvous has more than ALTERNATIVES combinations."""
+
 
 @inlined
 def add_receives(
@@ -88,30 +91,59 @@ def add_receives(
             step = steps.alternative[step]
 
 
+@inlined
+def count_alternatives(steps, first):
+    """Return the number of alternatives of a local step. They have consecutive numbers from `first` on."""
+    count = 1
+    while steps.alternative[first + count - 1] >= 0:
+        count += 1
+    return count
+
+
 @kernel
-def meet(new, step, system, locals, packets, steps, known_steps, local_packets, missing):
-    """Let all packets that `step` has just put into `new` be received in the same step. Returns whether that is
-    possible (1), not possible (0) or not known (-1), the hash that it adds, and the flags of the receipts."""
-    change = np.uint64(0)
-    flags = 0
-    for item in range(steps.first[step], steps.first[step] + steps.length[step]):
-        packet = local_packets.items[item]
-        if packets.event[packet] == 0:
-            continue
-        process = packets.to[packet]
-        receipt = look_up_receive(new[process], packet, known_steps, missing)
-        if receipt == UNKNOWN_STEP:
-            return -1, change, flags
-        if receipt < 0:
-            return 0, change, flags
-        index = system.head
-        while new[index] != packet:
-            index += 1
-        remove_packet(new, index)
-        change -= hash_item(system.head, packet)
-        change += take_step(new, process, receipt, system, locals, packets, steps, local_packets, missing)
-        flags |= steps.flags[receipt]
-    return 1, change, flags
+def add_rendezvous(
+    row, number, place, first, system, locals, packets, steps, known_steps, local_packets, missing, found, successors
+):  # fmt: skip
+    """Add every combination of an alternative of the send `first` with alternatives of the receipts of its packets.
+
+    Combinations are numbered as in `run.rendezvous`. Returns False if a receipt is not computed yet.
+    """
+    complete = True
+    ways = count_alternatives(steps, first)
+    alternative, end = 0, ways
+    while alternative < end and missing.length[0] == 0:
+        step, rest, product = first + alternative % ways, alternative // ways, ways
+        new = start_successor(row, successors)
+        take_step(new, place // system.width, step, system, locals, packets, steps, local_packets, missing)
+        flags = steps.flags[step] & ~(PACKET_MISSING | PACKET_REDUNDANT)  # these packets are never in transit
+        possible = missing.length[0] == 0
+        for process in range(system.processes):
+            for item in range(steps.first[step], steps.first[step] + steps.length[step]):
+                packet = local_packets.items[item]
+                if not possible or packets.event[packet] == 0 or packets.to[packet] != process:
+                    continue
+                receipt = np.int64(look_up_receive(new[process], packet, known_steps, missing))
+                if receipt < 0:
+                    complete = complete and receipt != UNKNOWN_STEP
+                    possible = False
+                    continue
+                count = count_alternatives(steps, receipt)
+                receipt, rest, product = receipt + rest % count, rest // count, product * count
+                if product > ALTERNATIVES:
+                    missing.length[0] = TOO_MANY_ALTERNATIVES
+                    return False
+                index = system.head
+                while new[index] != packet:
+                    index += 1
+                remove_packet(new, index)
+                take_step(new, process, receipt, system, locals, packets, steps, local_packets, missing)
+                flags |= steps.flags[receipt]
+        if possible and rest == 0:
+            action = place * ALTERNATIVES + alternative
+            note(found, flags, number, action)
+            add_successor(successors, hash_row(new, system.head), number, action)
+        alternative, end = alternative + 1, max(end, product)
+    return complete
 
 
 @inlined
@@ -133,6 +165,12 @@ def add_sends(
             if scripted and script.choice[process, sent] != choice:
                 continue
             step = send_steps.items[locals.sends[local] + choice]
+            if system.channel == RENDEZVOUS and step >= 0:
+                complete &= add_rendezvous(
+                    row, number, process * system.width + choice, step, system, locals, packets, steps, known_steps,
+                    local_packets, missing, found, successors,
+                )  # fmt: skip
+                continue
             alternative = 0
             while step >= 0:
                 action = (process * system.width + choice) * ALTERNATIVES + alternative
@@ -145,19 +183,8 @@ def add_sends(
                 hash = base - hash_item(process, local) + hash_item(process, after)
                 if steps.length[step] > 0:
                     hash += transmit(new, step, system, packets, steps, local_packets, missing)
-                flags = steps.flags[step]
-                possible = 1
-                if system.channel == RENDEZVOUS and missing.length[0] == 0:
-                    flags &= ~(PACKET_MISSING | PACKET_REDUNDANT)  # no packet is ever in transit
-                    possible, change, more = meet(
-                        new, step, system, locals, packets, steps, known_steps, local_packets, missing
-                    )
-                    hash += change
-                    flags |= more
-                    complete = complete and possible >= 0
-                if possible == 1:
-                    note(found, flags, number, action)
-                    add_successor(successors, hash, number, action)
+                note(found, steps.flags[step], number, action)
+                add_successor(successors, hash, number, action)
                 alternative += 1
                 step = steps.alternative[step]
     return complete
@@ -210,10 +237,10 @@ def add_others(
         add_successor(successors, hash, number, action)
     for index in range(count):
         packet = row[system.head + index]
-        if is_repeated(row, system, packets, index):
+        if index > 0 and row[system.head + index - 1] == packet:
             continue
         place = first_packet_place(system) + 3 * index
-        if faults_used(row, system, 0) < system.duplicates:
+        if faults_used(row, system, 0) < system.duplicates and not is_repeated(row, system, packets, index):
             new = start_successor(row, successors)
             if not insert_packet(new, system.head, system.queued, packets.channel, packet):
                 missing.length[0] = max(missing.length[0], len(row) + 1)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from precede.models import Packet
 
 from ..history import MessageId, Past, Sent, required_on_copy
+from ..incarnations import can_mean
 from ..result import Event, FaultEvent, JointEvent, Schedule, Witness
+from ..run.explanations import explain_stray_delivery
 from .arrays import Array
 from .decoding import Decoder, WholeState
 from .local_verdicts import (
@@ -19,6 +19,7 @@ from .local_verdicts import (
     STUCK,
     TWICE,
 )
+from .model_answers import CRASHED
 from .property_bits import MINIMALITY_PARTS
 
 
@@ -29,6 +30,8 @@ def explain(decoder: Decoder, bit: int, name: str, schedule: Schedule, before: A
     if bit == CAUSAL_ORDER:
         return _too_early(schedule, decoder.whole_state(before), decoder.whole_state(after))
     if bit == TWICE:
+        if stray := explain_stray_delivery(schedule, [local[1] for local in decoder.whole_state(after).locals]):
+            return stray
         process = getattr(last, "process", None)
         text = f"process {process} delivers a message that it has delivered before"
         return Witness(schedule, text, process, getattr(last, "message", None))
@@ -51,14 +54,12 @@ def explain(decoder: Decoder, bit: int, name: str, schedule: Schedule, before: A
 
 def undelivered(state: WholeState) -> set[tuple[int, MessageId]]:
     """(destination, message): sent, and not delivered at a destination that has not crashed."""
-    from .model_answers import CRASHED
-
     found = set()
     for _, past, _, _ in state.locals:
         for sent in past.sent:
             for d in sent.message.dests:
                 there = state.locals[d - 1]
-                if there[0] != CRASHED and (sent.id, d) not in there[1].delivered:
+                if there[0] is not CRASHED and (sent.id, d) not in there[1].delivered:
                     found.add((d, sent.id))
     return found
 
@@ -122,12 +123,17 @@ def _needless(decoder: Decoder, row: Array) -> tuple[int, Sent]:
     for packet, sent in state.transit:
         if isinstance(packet, Packet) and sent is not None and packet.to in sent.message.dests:
             local, past, _, _ = state.locals[packet.to - 1]
-            if _is_ready(sent, past, packet.to) and not decoder.space.calls.receive(local, packet):
+            if (
+                local is not CRASHED
+                and _is_ready(sent, past, packet.to)
+                and not decoder.space.calls.receive(local, packet)
+            ):
                 found.append((packet.to, sent))
     for process, (local, past, held, _) in enumerate(state.locals, 1):
         if held:
-            ready: set[Any] = {m for step in decoder.space.calls.internal(process, local) for m in step.delivered}
-            found += [(process, s) for s in held if _is_ready(s, past, process) and s.shown not in ready]
+            ready = [m for step in decoder.space.calls.internal(process, local) for m in step.delivered]
+            due = [sent for sent in held if _is_ready(sent, past, process)]
+            found += [(process, sent) for sent in due if not any(can_mean(m, sent, process) for m in ready)]
     return min(found, key=lambda item: (item[0], item[1].id))
 
 

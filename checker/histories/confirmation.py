@@ -14,6 +14,7 @@ from ..engine.breadth_first import BreadthFirst
 from ..engine.decoding import Decoder
 from ..engine.explore import witness_of
 from ..engine.limits import Watch
+from ..engine.local_verdicts import NEEDLESS_DELAY
 from ..engine.property_bits import UserJudge, bits_of
 from ..engine.space import StateSpace
 from ..properties import UserProperty
@@ -83,7 +84,8 @@ def shorten(
     here = {bit: _bit_of(bit, items[bit], judged) for bit in found}
     run = BreadthFirst(space, decoder, UserJudge(decoder, judged), watch, list(here.values()))
     run.judge_initial_state()
-    longest = max(len(witness.schedule) for witness in found.values())
+    # a needless delay shows only when its state is expanded, one level later than a wrong step
+    longest = max(len(witness.schedule) + (bit == NEEDLESS_DELAY) for bit, witness in found.items())
     levels = run.levels()
     while not run.decided and run.depth + 1 < longest and next(levels, None) is not None:
         if run.states > most_states or watch.interrupted():
@@ -95,7 +97,7 @@ def shorten(
             if len(shorter.schedule) < len(found[bit].schedule):
                 found[bit] = shorter
     levels.close()
-    return run.decided or run.complete or run.depth + 1 >= longest
+    return run.decided or run.complete or (run.depth + 1 >= longest and watch.reason is None)
 
 
 def _search(calls: ModelCalls, scenario: Scenario | None, bit: int, item: Item, watch: Watch) -> Witness | None:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import cache
 
 from precede.models import Message, Packet, Signal, Step
 
 from ..history import MessageId
+from ..incarnations import NAME_ONLY, tag_message
 from .nodes import Body, MergingNode, Node
 from .protocol import Breach, Outgoing
 
@@ -26,8 +28,10 @@ def step_to(node: Node) -> Step:
     delivered = []
     for id in reply.delivered:
         message = _known(node, id, "delivered")
+        if node.me not in message.dests:  # after a restart, another message may have the same name
+            message = next((other for other in _namesakes(node, id) if node.me in other.dests), message)
         if node.me in message.dests:
-            delivered.append(message)
+            delivered.append(tag_message(message, NAME_ONLY))
         elif message.sender != node.me:
             advice = 'deliver a message only at the processes in the "to" of its send, or check with --dests broadcast'
             raise Breach(f"delivered {id[0]}.{id[1]} at a process that is no destination of it", advice)
@@ -79,17 +83,21 @@ def _known(node: Node, id: MessageId, did: str) -> Message:
     Whether such a message really lies in the causal past of the other one is checked by the search.
     """
     sender, number = id
-    earlier: Node | None = node
-    while earlier is not None:
-        message = earlier.event.message if isinstance(earlier.event, Packet) else earlier.event
-        if isinstance(message, Message) and message.number == number and message.sender == sender:
-            return message
-        earlier = earlier.parent
+    if message := next(_namesakes(node, id), None):
+        return message
     came_inside = any(isinstance(n.event, Packet) and id in n.reply.delivered for n in node.ancestors())
     if not came_inside or sender > node.processes:
         raise never_got(did, id)
     broadcast = Message(sender, number, _others(sender, node.processes))
     return next((message for message in node.multicasts if message[:2] == id), broadcast)
+
+
+def _namesakes(node: Node, id: MessageId) -> Iterator[Message]:
+    """Yield the messages with this name that the process has sent or received, the latest first."""
+    for earlier in node.ancestors():
+        message = earlier.event.message if isinstance(earlier.event, Packet) else earlier.event
+        if isinstance(message, Message) and message[:2] == id:
+            yield message
 
 
 @cache

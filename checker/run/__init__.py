@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, TypeVar
 
-from precede.models import Message, Packet, State
+from precede.models import Message, State
 
 from ..event_text import describe, name_or_signal
 from ..history import MessageId
@@ -79,22 +79,25 @@ class Run(System):
         label = describe(event, message)
         if reason := self._why_not_send(p, dests):
             raise _impossible(label, reason)
+        if self.bounds.channel == "rendezvous" and self.ways_to_send(p, dests):
+            return self._meet(event, message, label)
         step = _choose(self._send_steps(p, dests), event.alternative, label, "the model does not send now")
-        if reason := self._why_not_met(p, dests, step):
-            raise _impossible(label, reason)
         effect = after_send(self.locals[p], step, message, self.takes_own)
-        return self._met(self._took_place(StepTaken(event, message), p, effect))
+        return self._took_place(StepTaken(event, message), p, effect)
 
-    def _met(self, taken: StepTaken) -> StepTaken:
-        """The rest of a send where the packets are received in the same step."""
-        if self.bounds.channel != "rendezvous":
-            return taken
-        packets = [transit for transit in taken.transmitted if isinstance(transit.packet, Packet)]
-        for transit in packets:
-            to, (step, *_) = transit.packet.to, self._offer(transit)
-            del self.in_transit[transit.number]
-            taken = self._took_place(taken, to, after_receive(self.locals[to], to, step, transit.sent))
-        return taken._replace(met=frozenset(transit.number for transit in packets))
+    def _meet(self, event: SendEvent, message: Message, label: str) -> StepTaken:
+        """Take a send together with the receipts of its packets."""
+        combinations, refusals = self._rendezvous(event.process, event.dests)
+        if event.alternative not in combinations:
+            raise _impossible(label, refusals[0] if refusals else f"it has no alternative {event.alternative}")
+        send, *receipts = combinations[event.alternative]
+        taken = self._took_place(StepTaken(event, message), *send)
+        met = frozenset(transit.number for transit in taken.transmitted if transit.sent)
+        for number in met:
+            del self.in_transit[number]
+        for receipt in receipts:
+            taken = self._took_place(taken, *receipt)
+        return taken._replace(met=met)
 
     def _receive(self, event: ReceiveEvent) -> StepTaken:
         label, p = describe(event), event.process

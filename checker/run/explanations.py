@@ -8,15 +8,14 @@ from typing import Any
 from precede.models import Packet
 
 from ..event_text import name
-from ..history import MessageId, required_on_copy
+from ..history import MessageId, Past, required_on_copy
 from ..properties import UserProperty, name_of
 from ..result import ReceiveEvent, Schedule, Witness
 from . import Run, StepTaken
 from .across import gap, inversion
 from .judge import Judge
-from .local import is_due
 from .property_words import refusal
-from .violations import Loop, refused_sends, waits_needlessly
+from .violations import Loop, needlessly_held, refused_sends, waits_needlessly
 
 Holder = tuple[str, int, frozenset[Any], frozenset[Any]]
 """Who holds facts, in words and by its process; those that it holds, and those that are required there."""
@@ -79,6 +78,8 @@ def explained(run: Run, property: str, schedule: Schedule, last: StepTaken | Non
     if property == "Agreement" and (lack := gap(run.deliveries, run.down)):
         text = f"process {lack.has} has delivered {name(lack.message[:2])}, but process {lack.lacks} has not"
         return Witness(schedule, f"nothing can happen any more; {text}", lack.lacks, lack.message[:2])
+    if property == "Integrity" and (stray := explain_stray_delivery(schedule, list(run.pasts.values()))):
+        return stray
     if property == "Integrity" and last is not None and run.calls.program:
         twice, p = next((m, p) for m, p in last.deliveries if run.deliveries[p - 1].count(m) > 1)
         return Witness(schedule, f"process {p} delivers {name(twice[:2])} a second time", p, twice[:2])
@@ -99,6 +100,15 @@ def explained(run: Run, property: str, schedule: Schedule, last: StepTaken | Non
     if property == "Minimality":
         return _inexact(run, schedule)
     return Witness(schedule, f"{property} does not hold", getattr(schedule[-1], "process", None) if schedule else None)
+
+
+def explain_stray_delivery(schedule: Schedule, pasts: list[Past]) -> Witness | None:
+    """Explain the delivery of a message outside its destinations, if the causal past of a process has one."""
+    for p, past in enumerate(pasts, 1):
+        if strays := past.delivered_at(p) - past.to(p):
+            text = f"process {p} delivers {name(min(strays))}, which it sent before its restart, and only to others"
+            return Witness(schedule, text, p, min(strays))
+    return None
 
 
 def _too_early(run: Run, schedule: Schedule, last: StepTaken | None) -> Witness:
@@ -126,11 +136,8 @@ def _held_needlessly(run: Run) -> Iterator[tuple[int, MessageId]]:
     for transit in run.waiting_packets():
         if transit.sent is not None and waits_needlessly(run, transit):
             yield transit.packet.to, transit.sent.id
-    for p, local in run.locals.items():
-        ready = {m for step in run.calls.internal(p, local.state) for m in step.delivered} if local.held else set()
-        for sent in sorted(local.held, key=lambda s: s.id):
-            if is_due(sent, local.past, p) and sent.shown not in ready:
-                yield p, sent.id
+    for p in run.processes:
+        yield from ((p, message) for message in needlessly_held(run, p))
 
 
 def _inexact(run: Run, schedule: Schedule) -> Witness:

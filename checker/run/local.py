@@ -13,6 +13,7 @@ from precede.models import Message, Packet, Signal, State, Step
 from ..errors import ModelError
 from ..history import MessageId, Past, Sent
 from ..identity import freeze
+from ..incarnations import can_mean
 
 Copy = tuple[MessageId | None, int]
 """(message, destination): what a packet in transit carries and where it goes; None for a signal."""
@@ -86,12 +87,15 @@ class Effect(NamedTuple):
 
 def after_send(local: Local, step: Step, message: Message, takes_own: bool = False) -> Effect:
     """The process after it has sent `message`, numbered as the checker knows it; `takes_own`: its own copy arrives in
-    the same step (--self at-send)."""
+    the same step (--self at-send), unless the step leaves it in transit."""
     _require_earlier(local, message.sender, step)
     sent = Sent(message, local.past, step.depends_on, local.earlier)
     past = local.past.after_send(message, step.depends_on, local.earlier)
-    held = local.held | {sent} if takes_own and message.sender in message.dests else local.held
-    return _after(local._replace(past=past, sent=message.number, held=held), message.sender, step, sent, None)
+    me, held = message.sender, local.held
+    left = (p for p in step.packets if isinstance(p, Packet) and p.to == me and can_mean(p.message, sent, me))
+    if takes_own and me in message.dests and not any(left):
+        held |= {sent}
+    return _after(local._replace(past=past, sent=message.number, held=held), me, step, sent, None, is_send=True)
 
 
 def after_receive(local: Local, process: int, step: Step, sent: Sent | None) -> Effect:
@@ -120,22 +124,28 @@ def is_due(sent: Sent, here: Past, process: int) -> bool:
     return sent.must_precede() & sent.past.to(process) <= here.delivered_at(process)
 
 
-def _after(local: Local, process: int, step: Step, sent: Sent | None, depends_on: int | None) -> Effect:
+def _after(
+    local: Local, process: int, step: Step, sent: Sent | None, depends_on: int | None, is_send: bool = False
+) -> Effect:
     known = [sent] if sent else []
-    for group in (local.held, local.past.sent, sent.past.sent if sent else frozenset()):
+    for group in (local.held, [*local.past.sent, *(sent.past.sent if sent else ())]):
         known += sorted(group, key=lambda s: s.id, reverse=True)
     past, wrong, delivered = local.past, set(), []
     for message in step.delivered:
-        found = _identified(message, known, f"process {process} delivers")
+        candidates = _candidates(message, known, process, "delivers")
+        found = candidates[0] if is_send else _delivered_one(candidates, sent, local.held, past, process)
         delivered.append(found.message)
-        if (found.id, process) in past.delivered:
+        is_stray = process not in found.message.dests
+        if is_stray and found.message.number > local.earlier:
+            raise ModelError(f"process {process} delivers its own message, which is not addressed to it")
+        if is_stray or (found.id, process) in past.delivered:
             wrong.add("Integrity")
         elif not is_due(found, past, process):
             wrong.add("CausalOrder")
         past = past.after_delivery(found, process, depends_on)
     held = frozenset(s for s in local.held if (s.id, process) not in past.delivered)
     transmitted = tuple(
-        Transit(packet, _identified(packet.message, known, f"process {process} transmits"))
+        Transit(packet, _candidates(packet.message, known, process, "transmits")[0])
         if isinstance(packet, Packet)
         else Transit(packet, None)
         for packet in sorted(step.packets, key=lambda packet: packet.to)
@@ -144,12 +154,24 @@ def _after(local: Local, process: int, step: Step, sent: Sent | None, depends_on
     return Effect(new, transmitted, tuple(delivered), frozenset(wrong))
 
 
-def _identified(message: Message, known: Sequence[Sent], does: str) -> Sent:
-    """The message as the checker knows it; after a restart several may be meant: the first known is."""
-    found = next((sent for sent in known if sent.shown == message), None)
-    if found is None:
+def _candidates(message: Message, known: Sequence[Sent], process: int, does: str) -> list[Sent]:
+    """Return the sends that `message` can mean, in the order of `known`. Raises ModelError if there is none."""
+    found = [sent for sent in known if can_mean(message, sent, process)]
+    if not found:
         raise ModelError(
-            f"{does} {message.sender}.{message.number}, which it neither sends nor takes in this step, which has not "
-            "arrived there, and which does not lie in its causal past"
+            f"process {process} {does} {message.sender}.{message.number}, which it neither sends nor takes in this "
+            "step, which has not arrived there, and which does not lie in its causal past"
         )
     return found
+
+
+def _delivered_one(candidates: list[Sent], current: Sent | None, held: frozenset[Sent], past: Past, at: int) -> Sent:
+    """Choose the send that a delivery means. Only an untagged message after a restart has several candidates."""
+    arrived = {sent.id for sent in held}
+
+    def rank(sent: Sent) -> tuple[int, int]:
+        if (sent.id, at) in past.delivered:
+            return 1 if sent is current else 3, -sent.message.number
+        return 0 if sent is current or sent.id in arrived else 2, sent.message.number
+
+    return min(candidates, key=rank)

@@ -6,7 +6,8 @@ What checker/README.md says is explored, in plain Python over plain values, inde
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from itertools import groupby
 
 from precede.models import Joint, Message, Packet, State, Step
 
@@ -18,9 +19,13 @@ from ..history import MessageId, Past
 from ..programs import Node
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from ..scenario import Scenario, must_be_delivered, must_have_arrived, next_dests
-from .local import Copy, Local, Transit, after_receive, after_send
+from .local import Copy, Effect, Local, Transit, after_receive, after_send
+from .rendezvous import combine_receipts
 
 FAULTS = ("duplicate", "lose", "crash", "restart")
+
+Effects = list[tuple[int, Effect]]
+"""The local steps of a rendezvous with their processes, the send first."""
 
 
 class ImpossibleStep(ConfigurationError):
@@ -102,8 +107,7 @@ class System:
             for p in self.processes
             for dests in self._candidate_dests(p)
             if not self._why_not_send(p, dests)
-            for alternative, step in enumerate(self._send_steps(p, dests))
-            if not self._why_not_met(p, dests, step)
+            for alternative in self.send_alternatives(p, dests)
         )
 
     def enabled_receives(self) -> tuple[Event, ...]:
@@ -129,8 +133,11 @@ class System:
 
     def enabled_faults(self) -> tuple[Event, ...]:
         """The faults that the bounds allow: duplicates, losses, crashes, restarts."""
-        packets = [(t.packet.to, t.packet.sender, self.place_of(t)) for t in self._distinct()]
-        faults = [FaultEvent(kind, *packet) for kind in FAULTS[:2] for packet in packets]
+        faults = [
+            FaultEvent(kind, t.packet.to, t.packet.sender, self.place_of(t))
+            for kind, packets in (("duplicate", self._distinct()), ("lose", self._losable()))
+            for t in packets
+        ]
         faults += [FaultEvent(kind, p) for kind in FAULTS[2:] for p in self.processes]
         return tuple(fault for fault in faults if not self._why_not_fault(fault))
 
@@ -160,6 +167,12 @@ class System:
     def ways_to_send(self, process: int, dests: frozenset[int]) -> int:
         """In how many ways the model sends to `dests` now, whatever bounds and scenario say; 0: it does not."""
         return 0 if self.locals[process].down else len(self._send_steps(process, dests))
+
+    def send_alternatives(self, process: int, dests: frozenset[int]) -> Sequence[int]:
+        """Return the numbers of the alternatives of a send, whatever bounds and scenario say."""
+        if self.bounds.channel == "rendezvous" and not self.locals[process].down:
+            return list(self._rendezvous(process, dests)[0])
+        return range(self.ways_to_send(process, dests))
 
     def receivable(self, transit: Transit) -> bool:
         """Whether the model and the channel let it be received now, whatever the scenario says."""
@@ -219,21 +232,25 @@ class System:
 
     def _send_steps(self, process: int, dests: frozenset[int]) -> tuple[Step, ...]:
         local = self.locals[process]
-        return self.calls.send(local.state, Message(process, local.sent + 1 - local.earlier, dests))
+        message = self.calls.build_message(process, local.sent + 1 - local.earlier, dests, local.earlier)
+        return self.calls.send(local.state, message)
 
-    def _why_not_met(self, process: int, dests: frozenset[int], step: Step) -> str | None:
-        """Why the packets of a send cannot all be received in the same step, where the channel wants that."""
-        if self.bounds.channel != "rendezvous":
-            return None
-        effect = after_send(self.locals[process], step, self._message(process, dests), self.takes_own)
-        locals_ = self.locals | {process: effect.local}
-        for transit in effect.transmitted:
-            if isinstance(transit.packet, Packet):
-                to, steps = transit.packet.to, self._offered(locals_[transit.packet.to], transit)
-                if not steps:
-                    return f"{to} cannot receive {name_or_signal(transit.message)} in the same step"
-                locals_[to] = after_receive(locals_[to], to, steps[0], transit.sent).local
-        return None
+    def _rendezvous(self, process: int, dests: frozenset[int]) -> tuple[dict[int, Effects], list[str]]:
+        """Return the enabled combinations of a send with its receipts by number, and the refusals of receivers."""
+        refusals = []
+
+        def receive(effects: Effects, transit: Transit) -> list[Effects]:
+            to = transit.packet.to
+            local = next((effect.local for p, effect in reversed(effects) if p == to), self.locals[to])
+            steps = self._offered(local, transit)
+            if not steps:
+                refusals.append(f"{to} cannot receive {name_or_signal(transit.message)} in the same step")
+            return [[*effects, (to, after_receive(local, to, step, transit.sent))] for step in steps]
+
+        sender, message = self.locals[process], self._message(process, dests)
+        sends = [after_send(sender, step, message, self.takes_own) for step in self._send_steps(process, dests)]
+        starts = [([(process, send)], [t for t in send.transmitted if t.sent]) for send in sends]
+        return combine_receipts(starts, receive), refusals
 
     def _why_not_receive(self, transit: Transit) -> str | None:
         at = transit.packet.to
@@ -284,6 +301,13 @@ class System:
             if transit.key not in seen:
                 seen.add(transit.key)
                 yield transit
+
+    def _losable(self) -> Iterator[Transit]:
+        """As `_distinct`, but on a queue equal packets count once only where they are adjacent."""
+        if not self._is_queued():
+            return self._distinct()
+        queued = sorted(self.in_transit.values(), key=lambda t: (t.packet.to, t.packet.sender, t.number))
+        return (next(equal) for _, equal in groupby(queued, key=lambda t: t.key))
 
     def _offer(self, transit: Transit) -> tuple[Step, ...]:
         return self._offered(self.locals[transit.packet.to], transit)

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from precede.models import Packet
 
-from ..history import required_on_copy
+from ..history import MessageId, required_on_copy
+from ..incarnations import can_mean
 from ..result import InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from . import Run, StepTaken
 from .across import gap, inversion
@@ -95,11 +96,17 @@ def _duties(run: Run) -> Iterator[Duty]:
 
 def holds_needlessly(run: Run, process: int) -> bool:
     """Whether a message that has arrived at `process` could be delivered, and no step does so now."""
+    return bool(needlessly_held(run, process))
+
+
+def needlessly_held(run: Run, process: int) -> list[MessageId]:
+    """Return the arrivals at `process` that are due and that no internal step delivers now, sorted."""
     local = run.locals[process]
-    if not local.held or run.bounds.channel == "rendezvous":
-        return False
-    ready = {message for step in run.calls.internal(process, local.state) for message in step.delivered}
-    return any(is_due(sent, local.past, process) and sent.shown not in ready for sent in local.held)
+    if not local.held:
+        return []
+    ready = [message for step in run.calls.internal(process, local.state) for message in step.delivered]
+    due = [sent for sent in local.held if is_due(sent, local.past, process)]
+    return sorted(sent.id for sent in due if not any(can_mean(message, sent, process) for message in ready))
 
 
 def waits_needlessly(run: Run, transit: Transit) -> bool:

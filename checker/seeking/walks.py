@@ -134,7 +134,7 @@ class Walk:
         return bool(dests) and self._take(SendEvent(process, dests, self._alternative(process, dests)))
 
     def _alternative(self, process: int, dests: frozenset[int]) -> int:
-        return self._choose.randrange(self.run.ways_to_send(process, dests) or 1)
+        return self._choose.choice(self.run.send_alternatives(process, dests) or [0])
 
     def _receive(self, late: bool) -> bool:
         """Receive the receivable packet of highest priority, among the late packets or among the others."""
