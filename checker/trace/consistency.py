@@ -32,6 +32,7 @@ class _Story:
     def __init__(self, processes: int) -> None:
         self.all = range(1, processes + 1)
         self.sent: dict[MessageId, frozenset[int]] = {}
+        self.forgotten: set[tuple[MessageId, int]] = set()
         self.count = dict.fromkeys(self.all, 0)
         self.in_transit: dict[int, TracePacket] = {}
         self.last_packet = 0
@@ -47,7 +48,9 @@ class _Story:
         self._transmit(step)
         moved(self.in_transit, step)
         in_transit = self.in_transit.values()
-        for message, at in (*step.delivered, *step.held):
+        if step.kind == "restart":  # a delivery of these by their sender violates Integrity, but can happen
+            self.forgotten |= {(message, message[0]) for message in self.sent if message[0] == step.process}
+        for message, at in (*(copy for copy in step.delivered if copy not in self.forgotten), *step.held):
             if at not in self.sent.get(message, ()):
                 raise Wrong(f"{message[0]}.{message[1]} is not a message addressed to {at}")
         if not {tuple(waiting) for waiting in step.waiting} <= {(p.number, p.message, p.to) for p in in_transit}:

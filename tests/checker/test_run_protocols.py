@@ -131,14 +131,14 @@ def test_after_a_restart_the_system_numbers_on_while_the_model_counts_from_one()
     assert run.waiting() == (((1, 1), 2),), "for the model, 1.1 has been delivered"
 
 
-def test_of_two_messages_that_the_model_cannot_tell_apart_the_later_one_is_delivered():
+def test_of_two_messages_that_the_model_cannot_tell_apart_the_one_that_it_stored_is_delivered():
     again = (FaultEvent("crash", 1), FaultEvent("restart", 1), send(1, 2), send(1, 2))
     arrive = [ReceiveEvent(2, (1, number), 0, 1, 0) for number in (1, 2, 3)]
     run = run_of(toys.Buffer(eager=0), send(1, 2), *again, *arrive, sends=3, crashes=1, restarts=1)
     assert [copy for copy, _ in run.held()] == [(1, 1), (1, 2), (1, 3)]
     taken = run.apply(InternalEvent(2))
-    assert [message.number for message in taken.delivered] == [2, 3], "after its restart 1 counts them 1 and 2"
-    assert (taken.wrong, taken.held) == ({"CausalOrder"}, (((1, 1), 2),))
+    assert [message.number for message in taken.delivered] == [1, 3], "after its restart 1 counts them 1 and 2"
+    assert (taken.wrong, taken.held) == ({"CausalOrder"}, (((1, 2), 2),))
 
 
 def test_what_arrives_is_held_until_a_step_delivers_it_and_is_gone_after_a_crash():

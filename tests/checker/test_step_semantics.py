@@ -55,11 +55,6 @@ class QueueOfNames(Stack):
         return Step((*state, Message(*p.message)))
 
 
-class StackOfNamesakes(Stack):
-    def receive(self, state, p):
-        return Step((p.message, *state) if p.message in state else (*state, p.message))
-
-
 def test_a_tag_is_hidden_from_equality_but_not_from_identity():
     plain = Message(1, 1, frozenset({2}))
     old, new = tag_message(plain, 0), tag_message(plain, 1)
@@ -90,10 +85,24 @@ def test_messages_with_one_number_stay_apart(model, processes, property, steps, 
     assert result.holds if steps is None else violated(result) == {property: steps}
 
 
+def in_order_of_sends(deliveries):
+    return all(list(own) == sorted(own) for own in deliveries)
+
+
+@pytest.mark.parametrize(
+    ("model", "holds"),
+    [(f"{STEPS}:Queue", True), (QueueOfNames, True), (Stack, False)],
+    ids=["Queue", "QueueOfNames", "Stack"],
+)
+def test_a_queue_keeps_old_and_new_messages_in_order(model, holds):
+    assert check(model, processes=2, property=in_order_of_sends, **RESTART).holds == holds
+
+
 @ENGINES
-def test_queue_row(engine):
+def test_a_queue_violates_causal_order_when_its_own_crash_erases_a_message(engine):
     result = check(f"{STEPS}:Queue", processes=2, property="CausalOrder", engine=engine, **RESTART)
-    assert result.holds, result
+    assert violated(result) == {"CausalOrder": 7}
+    assert [step.process for step in result.trace.steps if step.kind == "crash"] == [result.trace.violation.process]
 
 
 def test_a_program_delivers_the_older_of_two_messages_with_one_name(tmp_path):
