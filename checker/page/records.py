@@ -10,7 +10,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from precede.models import Message, State
+from precede.models import State
 
 from ..event_text import name
 from ..history import MessageId
@@ -152,7 +152,9 @@ class Recorder:
         event = taken.event
         if isinstance(event, SendEvent):
             local = before[event.process]
-            message = Message(event.process, local.sent + 1 - local.earlier, event.dests)
+            message = self.calls.build_message(
+                event.process, local.sent + 1 - local.earlier, event.dests, local.earlier
+            )
             ran = self.calls.ran_in_send(local.state, message)
             for transit in taken.transmitted:
                 if transit.number in taken.met:

@@ -128,7 +128,7 @@ def inexact_state(run: Run, process: int) -> bool:
 def inexact_packet(run: Run, transit: Transit) -> bool:
     """The same of a packet in transit."""
     packet, sent = transit.packet, transit.sent
-    if not isinstance(packet, Packet) or sent is None or run.locals[packet.to].down:
+    if not isinstance(packet, Packet) or sent is None:
         return False
     facts = run.calls.facts_of_packet(packet)
     return facts is not None and facts != required_on_copy(sent, packet.to)

@@ -173,8 +173,9 @@ def test_own_copies_through_the_network(spec: str, shortest: Shortest) -> None:
     assert {name: steps for name, steps in violated(found).items() if name != "Minimality"} == shortest
 
 
-def test_bss_never_sends_when_the_own_copy_is_tested_at_the_send() -> None:
-    assert counts(explored("bss BSS-1c", self_addressed="at-send")) == (1, 0)
+def test_an_own_copy_of_bss_that_is_tested_at_the_send_waits_as_in_the_network() -> None:
+    at_send, network = (explored("bss BSS-1c", processes=2, self_addressed=own) for own in ("at-send", "network"))
+    assert counts(at_send) == counts(network) and violated(at_send)["Delivery"] == 2
 
 
 @pytest.mark.parametrize(

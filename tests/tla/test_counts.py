@@ -78,6 +78,21 @@ def test_counts_are_equal(model, bounds, readings, properties):
 
 
 @pytest.mark.sweep
+@pytest.mark.parametrize(
+    ("model", "reading", "dests"),
+    [
+        ("rst", "RST-3c", "multicast"),
+        ("jang", "J-8b", "multicast"),
+        ("serialised-broadcast", "KS-25ownz", "broadcast"),
+        ("serialised-multicast", "KS-26ownz", "multicast"),
+    ],
+)
+def test_an_own_copy_that_waits_at_the_send_stays_in_transit(model, reading, dests):
+    question = model, Bounds(processes=2, sends=2, dests=dests, self_addressed="at-send"), reading, "CausalOrder"
+    assert counts(tlc(*question)) == counts(engine(*question))
+
+
+@pytest.mark.sweep
 def test_fifo_channels_take_away_states_where_the_algorithm_does_not_order_a_channel_itself():
     unordered, fifo = (
         tlc("jang", Bounds(processes=3, sends=2, channel=channel, self_addressed="network"), "J-1b", LOSSY)
