@@ -29,7 +29,7 @@ def find_livelock(search: Search, halves: list[Rows], split: bool) -> Lasso | No
     inside = inner & (component[edges.source] == component[edges.target])
     always_refused = np.full((count, refused.shape[1]), 255, np.uint8)
     np.bitwise_and.at(always_refused, component, refused)
-    is_blocked = always_refused.any(axis=1)
+    is_blocked = np.asarray(always_refused.any(axis=1))
     is_blocked[component[edges.source[~inside]]] = False
     for chosen in dict.fromkeys(component[is_blocked[component]].tolist()):
         members = component == chosen

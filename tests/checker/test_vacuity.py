@@ -1,5 +1,7 @@
 """Answers that would be vacuous say so: unfinished scenarios, blocked senders, unreached sends, Agreement on cycles."""
 
+import subprocess
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -152,3 +154,14 @@ def test_fingerprints_leave_agreement_open_where_there_are_cycles():
 def test_the_verdict_says_when_causal_order_was_not_checked():
     assert check("null", sends=2).splitlines()[1].endswith("; CausalOrder was not checked")
     assert "not checked" not in check("rst", sends=2)
+
+
+@pytest.mark.sweep
+def test_explore_gives_the_same_warnings_also_when_it_resumes(tmp_path):
+    pytest.importorskip("pyspark")
+    model, scenario = f"{STEPS}:Mute", CASES / "check/triangle.txt"
+    command = [sys.executable, "-m", "precede", "explore", model, "--scenario", scenario, "--out", tmp_path / "out"]
+    for _ in range(2):
+        done = subprocess.run([*command, "--master", "local[1]"], capture_output=True, text=True, check=False)
+        assert done.returncode == 3
+        assert done.stdout.splitlines()[1:4] == check(model, scenario=scenario).splitlines()[1:4]

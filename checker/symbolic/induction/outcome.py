@@ -153,7 +153,8 @@ class Outcome:
             word = "proved" if self.verdict == "proved" else "open: neither proved nor refuted"
             order = ", ordering only messages that depend on each other" * loaded.model.semantic
             yield f"{word} for {scope}, no self-addressed messages, no faults{order}{unchecked_order(self.names)}"
-            yield from (*warning_lines(self.warnings), "")
+            yield from warning_lines(self.warnings)
+            yield ""
             yield from aligned([name, verdict, self._reason(name) or ""] for name, verdict in self.verdicts.items())
         if self.stopped:
             yield f"\nincomplete: {self.stopped}"
