@@ -1,6 +1,6 @@
 """Kernels that find the send event that a message in an answer of the model means; `run.local` has the same rule."""
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-untyped-def, assignment"
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from ..incarnations import can_mean
 from ..result import InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from . import Run, StepTaken
 from .across import gap, inversion
-from .local import Content, Transit, is_due
+from .local import Transit, is_due
 
 AT_DELIVERIES = ("CausalOrder", "Integrity")
 """Properties that a delivery violates: `StepTaken.wrong`."""
@@ -45,7 +45,7 @@ def refused_sends(run: Run) -> list[tuple[int, frozenset[int]]]:
     return [send for send in sends if send not in enabled and not run._why_not_send(*send)]
 
 
-Duty = Content | int | SendEvent | None
+Duty = tuple[object, ...] | int | SendEvent | None
 """What must not stay enabled for ever and never happen: the receipt of a packet, the steps of a process by itself, a
 send that a scenario asks for, the joint steps (None)."""
 

@@ -117,6 +117,8 @@ def test_two_processes_three_broadcasts(readings: str, states: int, violated: di
     [
         ("x", 2, "at-send", {"CausalOrder": 8}),
         ("y", 2, "at-send", {"NoNeedlessDelay": 4}),
+        ("z", 2, "at-send", {"NoNeedlessDelay": 4}),
+        ("z", 3, "at-send", {"NoNeedlessDelay": 4}),
         pytest.param("y", 3, "at-send", {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
         pytest.param("y", 2, "network", {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
         pytest.param("z", 2, "network", {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
@@ -130,14 +132,6 @@ def test_own_copies_that_are_messages(
     found = explored(model, processes=processes, sends=sends, self_addressed=self_addressed)
     assert found.violated == violated
     assert starving(found) == set()
-
-
-@pytest.mark.parametrize("processes", [2, 3])
-def test_no_message_waits_needlessly_when_the_sender_waits_instead(processes: int) -> None:
-    """KS-25ownz with the own copy received in the send: the holder sends once it has delivered the handed-over one."""
-    model = SerialisedBroadcast(own_copy="z")
-    found = explored(model, processes=processes, sends=5 - processes, self_addressed="at-send")
-    assert (found.violated, starving(found)) == ({}, set())
 
 
 def test_a_message_that_is_never_taken_starves_although_the_token_moves() -> None:

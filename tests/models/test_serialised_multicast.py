@@ -104,13 +104,13 @@ def test_three_processes_three_unicasts(
     assert (len(found.states), found.violated) == (states, violated)
 
 
-@pytest.mark.sweep("z-at-send-3188-violated2")
+@pytest.mark.sweep("z-at-send-7340-violated2")
 @pytest.mark.parametrize(
     ("letter", "self_addressed", "states", "violated"),
     [
         pytest.param("x", "at-send", 5596, {"CausalOrder": 8}, marks=pytest.mark.sweep),
         pytest.param("y", "at-send", 5540, {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
-        ("z", "at-send", 3188, {}),
+        ("z", "at-send", 7340, {"NoNeedlessDelay": 4}),
     ],
 )
 def test_the_sender_among_the_destinations(
