@@ -76,7 +76,7 @@ def described(kind: str, state: Global, wrong: object) -> tuple[object, ...]:
 @pytest.mark.parametrize(("model", "bounds"), SYSTEMS, ids=lambda v: type(v).__name__ if isinstance(v, Model) else "")
 def test_a_run_has_the_steps_states_and_verdicts_of_the_reference_explorer(model, bounds):
     calls = toys.calls_of_toy(model, **{"sends": 3, **bounds})
-    naive = ReferenceExplorer(calls)
+    naive = ReferenceExplorer(calls.loaded.model, calls.bounds)
     for seed in range(WALKS):
         choose, run = random.Random(seed), Run(calls, calls.bounds)
         for _ in range(LONGEST):

@@ -1,22 +1,55 @@
-"""The reference explorer: sets and dicts over plain values, as checker/README.md has them; the engine's oracle."""
+"""A naive explorer, written from checker/README.md and models/README.md: the oracle for all engines.
+
+It calls models directly. Of the checker it uses only the value types `Bounds` and `Past`.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cache
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.history import Past, Sent, required_on_copy
-from precede.checker.loading import LoadedModel
+from precede.checker.history import MessageId, Past, Sent, required_on_copy
 from precede.models import Message, Model, Packet, Signal, State, Step
 
 DOWN = "down"
 """The model state of a crashed process."""
+DUPLICATES, LOSSES, CRASHES, RESTARTS = range(4)
 
 
+class TooManyStates(AssertionError):
+    """The exploration has passed its limit."""
+
+
+class Original(Message):
+    """The object that `send` receives when processes can restart. Its attribute `means` is the id of that send."""
+
+
+def typed(value: Any) -> Any:
+    """Return a key that is equal only for values of the same types and structure."""
+    kind = type(value)
+    if kind is int or kind is str or value is None:
+        return value
+    if kind is Original:
+        return (Original, value.means, *value) if vars(value) else typed(Message(*value))
+    if isinstance(value, tuple):
+        return kind, *map(typed, value)
+    if isinstance(value, frozenset):
+        return kind, frozenset(map(typed, value))
+    return kind, typed(tuple(sorted(vars(value).items()))) if hasattr(value, "__dict__") else repr(value)
+
+
+def exact_first_field(kind: Any) -> Any:
+    """Make a named tuple compare its first field, a value of the model, by `typed`."""
+    kind.__eq__ = lambda a, b: tuple.__eq__(a, b) is True and (a[0] is b[0] or typed(a[0]) == typed(b[0]))
+    kind.__ne__ = object.__ne__
+    return kind
+
+
+@exact_first_field
 class Local(NamedTuple):
     """A process: its model state, its past, the messages received and not delivered, the sends before its restart."""
 
@@ -26,8 +59,9 @@ class Local(NamedTuple):
     before: int = 0
 
 
+@exact_first_field
 class Transit(NamedTuple):
-    """What is in transit: a packet with its message as the checker knows it, or a signal."""
+    """A packet in transit with its message as the checker knows it, or a signal."""
 
     packet: Packet | Signal
     sent: Sent | None
@@ -37,12 +71,38 @@ class Transit(NamedTuple):
         return self.packet.sender, self.packet.to
 
 
+Network = frozenset[tuple[Any, Any]]
+"""Pairs (transit, count) for unordered channels, and otherwise (channel, its transits from the oldest on)."""
+
+
 class Global(NamedTuple):
-    """Unordered channels are bags; the others are queues: (channel, what is in transit, the oldest first)."""
+    """A global state. `orders` has each process's deliveries, if a property reads their order."""
 
     locals: tuple[Local, ...]
-    network: frozenset[tuple[object, object]] = frozenset()
-    faults: tuple[int, int, int, int] = (0, 0, 0, 0)
+    network: Network = frozenset()
+    faults: tuple[int, ...] = (0, 0, 0, 0)
+    orders: tuple[tuple[MessageId, ...], ...] = ()
+
+
+class Effect(NamedTuple):
+    """A step of one process: the process after it, its transmissions and deliveries, and the violated properties."""
+
+    process: int
+    local: Local
+    transits: tuple[Transit, ...]
+    delivered: tuple[MessageId, ...]
+    wrong: frozenset[str]
+
+
+class Script(NamedTuple):
+    """A scenario: each message with those that its sender must have delivered, and orders of arrival by process."""
+
+    messages: Mapping[Message, tuple[MessageId, ...]]
+    arrivals: Mapping[int, tuple[MessageId, ...]]
+
+
+Transition = tuple[tuple[Any, ...], Global, frozenset[str]]
+"""An action, the state that it leads to, and the properties that it violates."""
 
 
 @dataclass
@@ -53,24 +113,32 @@ class Found:
     transitions: int = 0
     depth: int = 0
     violated: dict[str, int] = field(default_factory=dict)
-    edges: dict[Global, list[tuple[object, Global]]] = field(default_factory=dict)
+    edges: dict[Global, list[tuple[Any, Global]]] = field(default_factory=dict)
+    levels: list[set[Global]] = field(default_factory=list)
 
 
 class ReferenceExplorer:
-    def __init__(self, calls: ModelCalls) -> None:
-        self.calls, self.bounds, self.model = calls, calls.bounds, calls.model
-        self.send, self.receive, self.signal = cache(calls.send), cache(calls.receive), cache(calls.signal)
-        self.internal, self.joint = cache(calls.internal), cache(calls.joint)
-        self.queued = calls.channel_rule in ("fifo", "fifo-delivery")
+    """The transition system of a model within bounds."""
+
+    def __init__(self, model: Model, bounds: Bounds, script: Script | None = None, keep_orders: bool = False) -> None:
+        self.model, self.bounds, self.script = model.for_losses(bounds.losses), bounds, script
+        self.queued = bounds.channel.startswith("fifo") and not (bounds.channel == "fifo-arrival" and model.direct)
+        self.send, self.receive, self.internal = cache(self._send), cache(self._receive), cache(self._internal)
+        self.wrong_facts = cache(self._wrong_facts)
+        self.values: dict[Any, Any] = {}
+        processes = range(1, bounds.processes + 1)
+        locals_ = tuple(Local(self.model.start(p, bounds.processes), Past()) for p in processes)
+        self.initial = Global(locals_, orders=((),) * bounds.processes if keep_orders else ())
 
     def explore(self, most_states: int | None = None) -> Found:
-        first = Global(tuple(Local(self.calls.start(p), Past()) for p in range(1, self.bounds.processes + 1)))
-        level, found = {first}, Found({first})
+        """Search breadth first. Raises TooManyStates."""
+        level, found = {self.initial}, Found({self.initial})
         while level:
+            found.levels.append(level)
             following = set()
             for state in level:
                 for name in self.wrong_in(state):
-                    found.violated.setdefault(name, found.depth)
+                    found.violated[name] = min(found.depth, found.violated.get(name, found.depth))
                 edges = found.edges[state] = []
                 for action, successor, wrong in self.steps(state):
                     found.transitions += 1
@@ -82,200 +150,285 @@ class ReferenceExplorer:
             found.states |= level
             found.depth += bool(level)
             if most_states is not None and len(found.states) > most_states:
-                raise AssertionError(f"more than {most_states} states")
+                raise TooManyStates(f"more than {most_states} states")
         return found
 
-    def steps(self, state: Global) -> Iterator[tuple[object, Global, set[str]]]:
-        """Every transition: what happens, the state it leads to, and the properties it violates."""
-        yield from self.sends(state)
-        for transit in self.receivable(state):
-            rest = self.without(state.network, transit)
-            for number, step in enumerate(self.offered(state, transit)):
-                p = transit.packet.to
-                local, packets, wrong = self.after(state.locals[p - 1], p, step, transit.sent)
-                after = Global(replaced(state.locals, p, local), self.with_all(rest, packets), state.faults)
-                yield ("receive", transit, number), after, wrong
-        for p, local in enumerate(state.locals, 1):
-            for number, step in enumerate(() if local.state == DOWN else self.internal(p, local.state)):
-                new, packets, wrong = self.after(local, p, step, None, internal=True)
-                network = self.with_all(state.network, packets)
-                yield ("internal", p, number), Global(replaced(state.locals, p, new), network, state.faults), wrong
-        if all(local.state != DOWN for local in state.locals):
-            for number, joint in enumerate(self.joint(tuple(local.state for local in state.locals))):
-                locals_ = tuple(o._replace(state=s) for o, s in zip(state.locals, joint.states, strict=True))
-                yield ("joint", number), state._replace(locals=locals_), set()
-        yield from self.fault_steps(state)
+    # Steps of the system
 
-    def fault_steps(self, state: Global) -> Iterator[tuple[object, Global, set[str]]]:
-        used = state.faults
+    def steps(self, state: Global) -> Iterator[Transition]:
+        """Yield every transition."""
+        for p, dests in self.allowed_sends(state):
+            yield from self.send_steps(state, p, dests)
+        receivable = self.receivable(state)
+        for transit in receivable:
+            if self.may_arrive(state, transit, receivable):
+                rest = state._replace(network=self.without(state.network, transit))
+                for number, effect in enumerate(self.offered(state, transit)):
+                    yield ("receive", transit, number), self.apply(rest, effect), effect.wrong
+        for p, local in up(state):
+            for number, effect in enumerate(self.internal(p, local)):
+                yield ("internal", p, number), self.apply(state, effect), effect.wrong
+        for number, joint in enumerate(self.joint(state)):
+            locals_ = tuple(o._replace(state=s) for o, s in zip(state.locals, joint.states, strict=True))
+            yield ("joint", number), state._replace(locals=locals_), frozenset()
+        for action, fault, after in self.fault_steps(state) if any(self.bounds.faults) else ():
+            yield action, after._replace(faults=replaced(state.faults, fault + 1, state.faults[fault] + 1)), frozenset()
+
+    def fault_steps(self, state: Global) -> Iterator[tuple[tuple[Any, ...], int, Global]]:
+        left = [limit - used for limit, used in zip(self.bounds.faults, state.faults, strict=True)]
         for transit in self.in_transit(state.network):
-            if used[0] < self.bounds.duplicates:
+            if left[DUPLICATES]:
                 twice = self.with_all(state.network, [transit])
-                yield ("duplicate", transit), Global(state.locals, twice, plus(used, 0)), set()
-            if used[1] < self.bounds.losses:
-                rest = self.without(state.network, transit)
-                yield ("lose", transit), Global(state.locals, rest, plus(used, 1)), set()
+                yield ("duplicate", transit), DUPLICATES, state._replace(network=twice)
+            if left[LOSSES]:
+                copies = dict(state.network)[transit.channel].count(transit) if self.queued else 1
+                for rest in {self.without(state.network, transit, copy) for copy in range(copies)}:
+                    yield ("lose", transit), LOSSES, state._replace(network=rest)
         for p, local in enumerate(state.locals, 1):
-            if local.state != DOWN and used[2] < self.bounds.crashes:
+            if local.state is not DOWN and left[CRASHES]:
                 down = Local(DOWN, local.past, before=local.before)
-                yield ("crash", p), Global(replaced(state.locals, p, down), state.network, plus(used, 2)), set()
-            if local.state == DOWN and used[3] < self.bounds.restarts:
-                new = Local(self.calls.start(p), local.past, before=number_sent(local, p))
-                yield ("restart", p), Global(replaced(state.locals, p, new), state.network, plus(used, 3)), set()
+                yield ("crash", p), CRASHES, state._replace(locals=replaced(state.locals, p, down))
+            if local.state is DOWN and left[RESTARTS]:
+                new = Local(self.initial.locals[p - 1].state, local.past, before=number_sent(local, p))
+                yield ("restart", p), RESTARTS, state._replace(locals=replaced(state.locals, p, new))
 
-    def sends(self, state: Global) -> Iterator[tuple[object, Global, set[str]]]:
-        total = sum(number_sent(local, p) for p, local in enumerate(state.locals, 1))
-        for p, local in enumerate(state.locals, 1):
+    def allowed_sends(self, state: Global) -> Iterator[tuple[int, frozenset[int]]]:
+        """Yield the senders and destination sets that the bound or the scenario allows now."""
+        total = len(all_sent(state))
+        for p, local in up(state):
             number = number_sent(local, p)
-            if local.state == DOWN or total >= self.bounds.sends or number >= self.bounds.per_process:
-                continue
-            for dests in self.bounds.destination_sets(p):
-                known = Message(p, number + 1, dests)
-                shown = Message(p, number + 1 - local.before, dests)
-                for alternative, step in enumerate(self.send(local.state, shown)):
-                    sent = Sent(known, local.past, step.depends_on, local.before)
-                    past = local.past.after_send(known, step.depends_on, local.before)
-                    started = local._replace(past=past)
-                    after, packets, wrong = self.after(started, p, step, sent, at_send=True)
-                    new = Global(replaced(state.locals, p, after), self.with_all(state.network, packets), state.faults)
-                    action = ("send", p, dests, alternative)
-                    if self.bounds.channel == "rendezvous":
-                        met = self.rendezvous(new, packets, wrong)
-                        if met is not None:
-                            yield action, *met
-                    else:
-                        yield action, new, wrong
+            if self.script:
+                for message, after in self.script.messages.items():
+                    if message[:2] == (p, number + 1) and local.past.delivered_at(p) >= set(after):
+                        yield p, message.dests
+            elif total < self.bounds.sends and number < self.bounds.per_process:
+                yield from ((p, dests) for dests in self.bounds.destination_sets(p))
 
-    def rendezvous(self, state: Global, packets: list[Transit], wrong: set[str]) -> tuple[Global, set[str]] | None:
-        """The state after all packets of a send were received in the same step; None if one has to wait."""
-        for transit in packets:
-            steps = self.offered(state, transit) if isinstance(transit.packet, Packet) else ()
-            if isinstance(transit.packet, Packet):
-                if not steps:
-                    return None
-                p = transit.packet.to
-                local, more, also = self.after(state.locals[p - 1], p, steps[0], transit.sent)
-                network = self.with_all(self.without(state.network, transit), more)
-                state, wrong = Global(replaced(state.locals, p, local), network, state.faults), wrong | also
-        return state, wrong
+    def send_steps(self, state: Global, p: int, dests: frozenset[int]) -> Iterator[Transition]:
+        for number, (effect, own) in enumerate(self.send(p, state.locals[p - 1], dests)):
+            met = [t for t in effect.transits[:own] if t.sent and self.bounds.channel == "rendezvous"]
+            met.sort(key=lambda transit: transit.packet.to)
+            for after, wrong in self.receive_all(self.apply(state, effect), met, effect.wrong):
+                yield ("send", p, dests, number), after, wrong
 
-    def after(
-        self, local: Local, p: int, step: Step, sent: Sent | None, at_send: bool = False, internal: bool = False
-    ) -> tuple[Local, list[Transit], set[str]]:
-        """The process after `step`, what it transmits, and the properties that its deliveries violate. `sent` is the
-        message that it sends or whose packet it takes."""
-        past, held, wrong = local.past, local.held, set()
-        if internal and step.depends_on is not None:
-            past = past.after_internal(step.depends_on)
-        known = [sent] if sent else []
-        for group in (held, past.sent, sent.past.sent if sent else ()):
-            known += sorted(group, key=lambda s: s.id, reverse=True)
+    def receive_all(
+        self, state: Global, transits: list[Transit], wrong: frozenset[str]
+    ) -> Iterator[tuple[Global, frozenset[str]]]:
+        """Yield every outcome of receiving these packets one after the other."""
+        if not transits:
+            yield state, wrong
+            return
+        rest = state._replace(network=self.without(state.network, transits[0]))
+        wrong = wrong.union(self.wrong_facts(transits[0]))
+        for effect in self.offered(state, transits[0]):
+            yield from self.receive_all(self.apply(rest, effect), transits[1:], wrong | effect.wrong)
+
+    def may_arrive(self, state: Global, transit: Transit, receivable: list[Transit]) -> bool:
+        """Return whether the `arrive` lines of the scenario let this packet be received."""
+        p = transit.packet.to
+        order = self.script.arrivals.get(p, ()) if self.script else ()
+        if not transit.sent or not order:
+            return True
+        pairs = set(pairwise(order))
+        if self.bounds.channel == "fifo":
+            incoming = sorted(message[:2] for message in self.script.messages if p in message.dests)
+            pairs |= {(a, b) for a, b in pairwise(incoming) if a[0] == b[0]}
+        earlier: set[MessageId] = set()
+        for _ in pairs:
+            earlier |= {a for a, b in pairs if b in earlier or b == transit.sent.id}
+        earlier -= state.locals[p - 1].past.delivered_at(p)
+        ready = {t.sent.id for t in receivable if t.sent and t.packet.to == p}
+        waiting = {t.sent.id for t in self.in_transit(state.network) if t.sent and t.packet.to == p} - ready
+        return earlier <= waiting | {sent.id for sent in state.locals[p - 1].held}
+
+    def apply(self, state: Global, effect: Effect) -> Global:
+        p = effect.process
+        orders = state.orders and replaced(state.orders, p, state.orders[p - 1] + effect.delivered)
+        network = self.with_all(state.network, effect.transits)
+        return Global(replaced(state.locals, p, effect.local), network, state.faults, orders)
+
+    def joint(self, state: Global) -> list[Any]:
+        states = tuple(local.state for _, local in up(state))
+        return distinct(self.model.joint(states)) if len(states) == len(state.locals) else []
+
+    def offered(self, state: Global, transit: Transit) -> list[Effect]:
+        return self.receive(state.locals[transit.packet.to - 1], transit)
+
+    # Steps of one process
+
+    def _send(self, p: int, local: Local, dests: frozenset[int]) -> list[tuple[Effect, int]]:
+        """Return the alternatives of a send, each with the number of transmissions that `send` itself made."""
+        message, found = Message(p, number_sent(local, p) + 1, dests), []
+        steps = alternatives(self.model.send(local.state, self.shown(Sent(message, local.past, None, local.before))))
+        for step, own in distinct(both for first in steps for both in self.with_own_copy(p, first)):
+            sent = Sent(message, local.past, step.depends_on, local.before)
+            started = local._replace(past=local.past.after_send(message, step.depends_on, local.before))
+            found.append((self.effect(p, started, step._replace(depends_on=None), sent, is_send=True), own))
+        return found
+
+    def with_own_copy(self, p: int, step: Step) -> list[tuple[Step, int]]:
+        """Combine a send with each receipt of the sender's own copy, for --self at-send."""
+        own = [i for i, packet in enumerate(step.packets) if isinstance(packet, Packet) and packet.to == p]
+        found = []
+        if own and self.bounds.self_addressed == "at-send":
+            rest = step.packets[: own[0]] + step.packets[own[0] + 1 :]
+            for then in alternatives(self.model.receive(step.state, step.packets[own[0]])):
+                both = Step(then.state, rest + then.packets, step.delivered + then.delivered, step.depends_on)
+                found.append((both, len(rest)))
+        return found or [(step, len(step.packets))]
+
+    def _receive(self, local: Local, transit: Transit) -> list[Effect]:
+        call: Callable[..., Any] = self.model.receive if transit.sent else self.model.signal
+        steps = [] if local.state is DOWN else alternatives(call(local.state, transit.packet))
+        return [self.effect(transit.packet.to, local, step, transit.sent) for step in steps]
+
+    def _internal(self, p: int, local: Local) -> list[Effect]:
+        return [
+            self.effect(p, local._replace(past=local.past.after_internal(step.depends_on)), step, None)
+            for step in alternatives(self.model.internal(local.state))
+        ]
+
+    def effect(self, p: int, local: Local, step: Step, current: Sent | None, is_send: bool = False) -> Effect:
+        """Apply a step in which process `p` sends or receives the message `current`."""
+        past, wrong, delivered, transits = local.past, set(), [], []
         for message in step.delivered:
-            delivered = identified(message, known)
-            if (delivered.id, p) in past.delivered:
+            sent = identify(message, local._replace(past=past), current, None if is_send else p)
+            if (sent.id, p) in past.delivered or p not in sent.message.dests:
                 wrong.add("Integrity")
-            elif not due(delivered, past, p):
+            elif not due(sent, past, p):
                 wrong.add("CausalOrder")
-            past = past.after_delivery(delivered, p, None if at_send else step.depends_on)
-        takes_own = not at_send or self.bounds.self_addressed == "at-send"
-        if sent and takes_own and p in sent.message.dests:
-            held |= {sent}
-        held = frozenset(s for s in held if (s.id, p) not in past.delivered)
-        transits = [Transit(q, identified(q.message, known) if isinstance(q, Packet) else None) for q in step.packets]
-        return Local(step.state, past, held, local.before), transits, wrong
+            past = past.after_delivery(sent, p, step.depends_on)
+            delivered.append(sent.id)
+        for packet in step.packets:
+            carried = identify(packet.message, local, current, None) if isinstance(packet, Packet) else None
+            labelled = packet._replace(message=self.shown(carried)) if carried else packet
+            transits.append(Transit(self.intern(labelled), carried))
+        is_under_way = any(t.sent == current and t.packet.to == p for t in transits)
+        arrives = not is_send or (self.bounds.self_addressed == "at-send" and not is_under_way)
+        arrived = local.held | {current} if current and arrives and p in current.message.dests else local.held
+        held = frozenset(s for s in arrived if (s.id, p) not in past.delivered)
+        after = Local(self.intern(step.state), past, held, local.before)
+        return Effect(p, after, tuple(transits), tuple(delivered), frozenset(wrong))
 
-    def offered(self, state: Global, transit: Transit) -> tuple[Step, ...]:
-        local = state.locals[transit.packet.to - 1]
-        if local.state == DOWN:
-            return ()
-        if isinstance(transit.packet, Signal):
-            return self.signal(local.state, transit.packet)
-        return self.receive(local.state, transit.packet)
+    def shown(self, sent: Sent) -> Message:
+        """Return the object that stands for a message in the model."""
+        if not self.bounds.restarts:
+            return sent.message
+        message = Original(*fields_of(sent))
+        message.means = sent.id
+        return message
+
+    def intern(self, value: Any) -> Any:
+        return self.values.setdefault(typed(value), value)
+
+    # Channels
 
     def receivable(self, state: Global) -> list[Transit]:
-        """What is in transit, the model takes now, and the channel lets through."""
+        """Return the packets that the model takes now and the channel lets through."""
         if not self.queued:
-            return [t for t in self.in_transit(state.network) if self.offered(state, t)]
-        found = []
-        for _, queue in state.network:
-            assert isinstance(queue, tuple)
-            ready = [t for t in queue if self.offered(state, t)]
-            first = queue[:1] if self.calls.channel_rule == "fifo-delivery" else ready[:1]
-            found += [t for t in first if t in ready]
-        return found
+            return [t for t, _ in state.network if self.offered(state, t)]
+        reach = None if self.bounds.channel == "fifo" else 1
+        return [t for _, queue in state.network for t in [t for t in queue[:reach] if self.offered(state, t)][:1]]
 
-    def in_transit(self, network: frozenset[tuple[object, object]]) -> list[Transit]:
-        """Everything in transit, equal ones once."""
-        if not self.queued:
-            return [item for item, _ in network]  # type: ignore[misc]
-        return list(dict.fromkeys(t for _, queue in network for t in queue))  # type: ignore[attr-defined]
+    def in_transit(self, network: Network) -> list[Transit]:
+        """Return everything in transit, equal packets once."""
+        return list({t for _, queue in network for t in queue}) if self.queued else [t for t, _ in network]
 
-    def without(self, network: frozenset[tuple[object, object]], transit: Transit) -> frozenset[tuple[object, object]]:
+    def without(self, network: Network, transit: Transit, copy: int = 0) -> Network:
         content = dict(network)
         if self.queued:
-            queue = list(content.pop(transit.channel))  # type: ignore[call-overload]
-            queue.remove(transit)
-            return frozenset((content | ({transit.channel: tuple(queue)} if queue else {})).items())
-        count = content.pop(transit)
-        return frozenset((content | ({transit: count - 1} if count > 1 else {})).items())  # type: ignore[operator]
+            queue = content[transit.channel]
+            index = [i for i, other in enumerate(queue) if other == transit][copy]
+            content[transit.channel] = queue[:index] + queue[index + 1 :]
+        else:
+            content[transit] -= 1
+        return frozenset(item for item in content.items() if item[1])
 
-    def with_all(
-        self, network: frozenset[tuple[object, object]], new: list[Transit]
-    ) -> frozenset[tuple[object, object]]:
+    def with_all(self, network: Network, new: Iterable[Transit]) -> Network:
+        if not new:
+            return network
         content = dict(network)
         for transit in new:
             if self.queued:
-                content[transit.channel] = (*content.get(transit.channel, ()), transit)  # type: ignore[misc]
+                content[transit.channel] = (*content.get(transit.channel, ()), transit)
             else:
-                content[transit] = content.get(transit, 0) + 1  # type: ignore[operator]
+                content[transit] = content.get(transit, 0) + 1
         return frozenset(content.items())
 
+    # Properties of single states
+
     def wrong_in(self, state: Global) -> Iterator[str]:
-        """The names of the properties that the state violates."""
-        if self.undelivered(state) and not self.moves(state):
+        """Yield the names of the properties that the state violates."""
+        if not self.moves(state) and self.undelivered(state):
             yield "Delivery"
-        judged = [
-            ("InState", self.calls.facts_of_state(o.state), o.past.required()) for o in state.locals if o.state != DOWN
-        ]
-        for p, local in enumerate(state.locals, 1):
-            if local.held and self.bounds.channel != "rendezvous":
-                ready = {m for step in self.internal(p, local.state) for m in step.delivered}
-                if any(due(sent, local.past, p) and sent.shown not in ready for sent in local.held):
-                    yield "NoNeedlessDelay"
-        for transit in self.in_transit(state.network):
-            packet, sent, here = transit.packet, transit.sent, state.locals[transit.packet.to - 1]
-            if not isinstance(packet, Packet) or sent is None or here.state == DOWN:
-                continue
-            waits = packet.to in packet.message.dests and (sent.id, packet.to) not in here.past.delivered
-            if waits and due(sent, here.past, packet.to) and not self.receive(here.state, packet):
+        for p, local in up(state):
+            ready = {m for effect in self.internal(p, local) for m in effect.delivered}
+            if any(due(sent, local.past, p) and sent.id not in ready for sent in local.held):
                 yield "NoNeedlessDelay"
-            judged.append(("InPacket", self.calls.facts_of_packet(packet), required_on_copy(sent, packet.to)))
-        for place, facts, required in judged:
-            if facts is not None and facts != required:
-                yield "Minimality"
-                yield from ["Missing" + place] * bool(required - facts) + ["Redundant" + place] * bool(facts - required)
+            yield from self.wrong_facts(local)
+        for transit in self.in_transit(state.network):
+            sent, p = transit.sent, transit.packet.to
+            here = state.locals[p - 1]
+            if sent and here.state is not DOWN:
+                waits = p in sent.message.dests and (sent.id, p) not in here.past.delivered
+                if waits and not self.receive(here, transit) and due(sent, here.past, p):
+                    yield "NoNeedlessDelay"
+            if sent:
+                yield from self.wrong_facts(transit)
 
-    def undelivered(self, state: Global) -> bool:
-        """Whether some message is not delivered at a destination that has not crashed."""
-        for p, local in enumerate(state.locals, 1):
-            mine = [s for s in local.past.sent if s.message.sender == p]
-            for d in {d for s in mine for d in s.message.dests if state.locals[d - 1].state != DOWN}:
-                here = state.locals[d - 1].past.delivered_at(d)
-                if any(d in s.message.dests and s.id not in here for s in mine):
-                    return True
-        return False
+    def _wrong_facts(self, item: Local | Transit) -> list[str]:
+        try:
+            if isinstance(item, Local):
+                where, facts, required = "InState", self.model.state_facts(item.state), item.past.required()
+            else:
+                where, facts = "InPacket", self.model.packet_facts(item.packet)
+                required = required_on_copy(item.sent, item.packet.to)
+        except NotImplementedError:
+            return []
+        wrong = ["Missing" + where] * bool(required - facts) + ["Redundant" + where] * bool(facts - required)
+        return wrong and ["Minimality", *wrong]
 
-    def moves(self, state: Global) -> bool:
-        """Whether a receive, an internal or a joint step is enabled."""
-        up = [(p, local.state) for p, local in enumerate(state.locals, 1) if local.state != DOWN]
-        if self.receivable(state) or any(self.internal(p, s) for p, s in up):
-            return True
-        return len(up) == len(state.locals) and bool(self.joint(tuple(s for _, s in up)))
+    def undelivered(self, state: Global) -> set[MessageId]:
+        """Return the messages that are not delivered at some destination that is up."""
+        sent = all_sent(state)
+        return {s.id for p, o in up(state) for s in sent if p in s.message.dests and (s.id, p) not in o.past.delivered}
+
+    def moves(self, state: Global) -> set[tuple[Any, ...]]:
+        """Return the enabled progress steps, as weak fairness tells them apart; none in a quiescent state."""
+        enabled: set[tuple[Any, ...]] = {("receive", transit) for transit in self.receivable(state)}
+        enabled |= {("internal", p) for p, local in up(state) if self.internal(p, local)}
+        if self.joint(state):
+            enabled.add(("joint",))
+        if self.script:
+            enabled |= {("send", p) for p, dests in self.allowed_sends(state) if any(self.send_steps(state, p, dests))}
+        return enabled
 
 
-def identified(message: Message, known: list[Sent]) -> Sent:
-    """The message as the checker knows it; after a restart several may be meant: the first known is."""
-    return next(sent for sent in known if sent.shown == message)
+def alternatives(answer: Any) -> list[Step]:
+    """Return a model's answer as a list of steps."""
+    return [answer] if isinstance(answer, Step) else distinct(answer or ())
+
+
+def distinct(values: Iterable[Any]) -> list[Any]:
+    return list({typed(value): value for value in values}.values())
+
+
+def fields_of(sent: Sent) -> Message:
+    """Return a message with the number that its sender gave it, counted from its last restart."""
+    sender, number, dests = sent.message
+    return Message(sender, number - sent.earlier, dests)
+
+
+def identify(message: Message, local: Local, current: Sent | None, delivered_at: int | None) -> Sent:
+    """Return the send that a model's message means; `delivered_at` is None in packets and in sends."""
+    known = local.held | local.past.sent | (current.past.sent | {current} if current else set())
+    means = getattr(message, "means", None)
+    oldest_first = sorted((s for s in known if fields_of(s) == message and means in (None, s.id)), key=lambda s: s.id)
+    newest_first, now = oldest_first[::-1], [s for s in oldest_first if s == current]
+    if delivered_at is None:
+        return (now + [s for s in newest_first if s in local.held] + newest_first)[0]
+    pending = [s for s in oldest_first if (s.id, delivered_at) not in local.past.delivered]
+    return ([s for s in pending if s == current or s in local.held] + now + pending + newest_first)[0]
 
 
 def due(sent: Sent, here: Past, p: int) -> bool:
@@ -283,32 +436,35 @@ def due(sent: Sent, here: Past, p: int) -> bool:
     return sent.must_precede() & (sent.past.to(p)) <= here.delivered_at(p)
 
 
+def up(state: Global) -> list[tuple[int, Local]]:
+    return [(p, local) for p, local in enumerate(state.locals, 1) if local.state is not DOWN]
+
+
+def all_sent(state: Global) -> frozenset[Sent]:
+    return frozenset().union(*(local.past.sent for local in state.locals))
+
+
 def number_sent(local: Local, p: int) -> int:
     return max((s.message.number for s in local.past.sent if s.message.sender == p), default=0)
 
 
-def plus(used: tuple[int, int, int, int], which: int) -> tuple[int, int, int, int]:
-    new = list(used)
-    new[which] += 1
-    return tuple(new)  # type: ignore[return-value]
-
-
-def replaced(locals_: tuple[Local, ...], p: int, local: Local) -> tuple[Local, ...]:
-    return (*locals_[: p - 1], local, *locals_[p:])
+def replaced(items: tuple[Any, ...], position: int, item: Any) -> tuple[Any, ...]:
+    """Return the tuple with another item at a position, counted from 1."""
+    return (*items[: position - 1], item, *items[position:])
 
 
 def plain(state: Global) -> tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]:
     """The state of a direct model without faults, as `all_states` gives it."""
     transits = set()
     for key, content in state.network:
-        transits |= {key} if isinstance(key, Transit) else set(content)  # type: ignore[arg-type]
+        transits |= {key} if isinstance(key, Transit) else set(content)
     return (
         tuple((local.state, local.past) for local in state.locals),
-        frozenset((t.packet, t.sent.past) for t in transits),  # type: ignore[misc, union-attr]
+        frozenset((t.packet, t.sent.past) for t in transits),
     )
 
 
 def explored(model: Model, most_states: int = 200_000, **bounds: Any) -> Found:
     """Every state of `model` within `bounds`: its own channel and widest load unless they say otherwise."""
     within = Bounds(**({"dests": model.load, "channel": model.channel} | bounds))
-    return ReferenceExplorer(ModelCalls(LoadedModel("model", model, {}, True), within)).explore(most_states)
+    return ReferenceExplorer(model, within).explore(most_states)

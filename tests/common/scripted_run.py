@@ -6,11 +6,8 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.history import Past
-from precede.checker.loading import LoadedModel
 from precede.models import Model
-from reference_explorer import Global, Local, ReferenceExplorer
+from reference_explorer import Global, ReferenceExplorer
 
 
 class Followed(NamedTuple):
@@ -39,8 +36,8 @@ def internal(process: int, depends_on: int = 0) -> tuple[Any, ...]:
 def followed(model: Model, *script: tuple[Any, ...], **bounds: Any) -> Followed:
     """What the last step of `script` did; AssertionError where a step is not enabled."""
     within = Bounds(**({"sends": 9, "channel": model.channel} | bounds))
-    naive = ReferenceExplorer(ModelCalls(LoadedModel("model", model, {}, True), within))
-    state = Global(tuple(Local(naive.calls.start(p), Past()) for p in range(1, within.processes + 1)))
+    naive = ReferenceExplorer(model, within)
+    state = naive.initial
     wrong: set[str] = set()
     for event in script:
         found = [(after, wrong) for action, after, wrong in naive.steps(state) if _named(action) == event]

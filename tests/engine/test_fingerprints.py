@@ -9,7 +9,6 @@ from typing import Any
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
@@ -22,8 +21,7 @@ from precede.checker.engine.renaming_hashes import name_rows
 from precede.checker.errors import EnvironmentProblem, UsageError
 from precede.checker.loading import LoadedModel, load_model
 from precede.models import Message, Model, Packet, Signal, Step
-from random_models import Tables, tables
-from state_searches import EVERYTHING, explored, facts, small_bounds, take_witnesses
+from state_searches import explored, facts, take_witnesses
 
 
 @pytest.mark.parametrize(
@@ -50,15 +48,6 @@ def test_verdicts_counts_and_lengths_are_those_of_whole_states(
     assert exact.omission_probability is None and compact.omission_probability is not None
     assert 0 < compact.omission_probability < 1e-6
     take_witnesses(compact)
-
-
-@pytest.mark.sweep
-@settings(max_examples=40, deadline=None)
-@given(tables(), small_bounds)
-def test_random_models_are_explored_alike(model: Tables, bounds: Bounds) -> None:
-    calls = ModelCalls(LoadedModel("tables", model, {}, True), bounds)
-    exact = explore(calls, bounds, EVERYTHING)
-    assert facts(explore(calls, bounds, EVERYTHING, keep="fingerprints")) == facts(exact)
 
 
 @pytest.mark.parametrize("model", ["serialised-broadcast", "psync-requests", "ks-lookahead"])

@@ -53,7 +53,7 @@ def drawn(choose: random.Random, models: tuple[str, ...]) -> ModelCalls:
 def test_engine_and_reference_explorer_agree(seed: int) -> None:
     calls = setting(seed, DIRECT)
     result = explore(calls, calls.bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality"))
-    found = ReferenceExplorer(calls).explore()
+    found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
     assert set(all_states(calls, calls.bounds)) == set(map(plain, found.states))
     for item in result.properties:
         if item.verdict != "not applicable":

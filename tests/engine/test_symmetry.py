@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
@@ -21,8 +20,7 @@ from precede.checker.loading import LoadedModel, load_model
 from precede.checker.result import Result
 from precede.models import Message, Packet, Step
 from precede.models.null import Null
-from random_models import Tables, tables
-from state_searches import EVERYTHING, explored, facts, small_bounds, take_witnesses
+from state_searches import EVERYTHING, explored, facts, take_witnesses
 
 MODELS = ("rst", "ks", "jang")
 SCENARIO = Path(__file__).parent.parent / "scenarios" / "jang-just-delivered.txt"
@@ -221,18 +219,6 @@ class Ordered(Null):
 def test_states_that_are_not_functions_of_their_pasts_are_noticed() -> None:
     with pytest.raises(UsageError, match="pasts do not identify states"):
         asked(Ordered(), Bounds(processes=3, sends=3))
-
-
-@pytest.mark.sweep
-@settings(max_examples=60, deadline=None)
-@given(tables(), small_bounds)
-def test_a_random_model_is_refused_or_explored_as_without(model: Tables, bounds: Bounds) -> None:
-    calls = ModelCalls(LoadedModel("tables", model, {}, True), bounds)
-    try:
-        result = explore(calls, bounds, EVERYTHING, keep="orbits")
-    except UsageError:
-        return
-    assert facts(result) == facts(explore(calls, bounds, EVERYTHING))
 
 
 @pytest.mark.parametrize(

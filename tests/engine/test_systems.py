@@ -98,7 +98,7 @@ def test_the_engine_meets_the_same_states_transitions_and_shortest_violations(
     model: Model, settings: dict[str, Any]
 ) -> None:
     calls = calls_of(model, settings)
-    found = ReferenceExplorer(calls).explore()
+    found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
     whole = explore(calls, calls.bounds, ())
     assert (whole.distinct_states, whole.transitions, whole.depth) == (
         len(found.states), found.transitions, found.depth,

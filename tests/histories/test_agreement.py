@@ -16,7 +16,7 @@ from precede.checker.result import Result
 from precede.checker.run import Run
 from precede.models import Model
 from precede.models.catalog import CATALOG
-from random_models import Tables, tables
+from random_models import Direct
 from slow_cases import quick
 
 LOCAL = ("CausalOrder", "NoNeedlessDelay", "Integrity", "Minimality")
@@ -85,7 +85,7 @@ def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: 
 @pytest.mark.sweep
 @settings(max_examples=30, deadline=None)
 @given(
-    tables(),
+    st.builds(Direct, st.integers(0, 10**6)),
     st.builds(
         Bounds,
         processes=st.integers(2, 3),
@@ -96,7 +96,7 @@ def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: 
     st.sampled_from([FULL, LIGHT, SETTLED]),
 )
 def test_what_holds_by_histories_holds_in_all_states_whatever_the_model_does(
-    model: Tables, bounds: Bounds, weight: int
+    model: Direct, bounds: Bounds, weight: int
 ) -> None:
     calls = ModelCalls(LoadedModel("tables", model, {}, True), bounds)
     asked = LOCAL if weight == FULL else WITHOUT_PAST

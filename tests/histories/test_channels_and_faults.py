@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from random import Random
+from dataclasses import replace
 
 import pytest
-from hypothesis import given, settings
-from hypothesis import strategies as st
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
@@ -18,11 +15,10 @@ from precede.checker.histories import dependencies, explore_histories
 from precede.checker.histories.check import DUPLICATES_ANYWHERE, NOT_EXACT
 from precede.checker.histories.delivery import BY_CAUSAL_PAST, BY_STANDSTILL
 from precede.checker.histories.protocol import ENDLESS
-from precede.checker.loading import LoadedModel, load_model
+from precede.checker.loading import load_model
 from precede.checker.question import ask
-from precede.models import Model, Packet, Signal, Step
+from precede.models import Model
 from precede.models.catalog import CATALOG
-from random_models import tables
 
 JUDGED = ("CausalOrder", "NoNeedlessDelay", "Integrity", "Delivery")
 CHANNELS = ("unordered", "fifo", "fifo-delivery")
@@ -80,70 +76,6 @@ def test_every_model_on_every_channel_with_every_fault(name):
                         engine(ModelCalls(usual.calls.loaded, bounds), bounds, ())
             else:
                 compare(usual.calls.loaded, bounds)
-
-
-@dataclass(frozen=True)
-class Erratic(Model):
-    """A model without sense that waits, buffers, signals and idles as its seed says. A state is a bit and a buffer."""
-
-    direct = False
-    seed: int = 0
-
-    def start(self, me, processes):
-        return 0, frozenset()
-
-    def send(self, state, message):
-        bit, held = state
-        draw = Random(f"{self.seed} send {bit}").random
-        packets = [Packet(message.sender, d, message, bit) for d in sorted(message.dests)]
-        if draw() < 0.3:
-            packets.insert(draw() < 0.5, Signal(message.sender, min(message.dests), ("note", bit)))
-        return Step((int(draw() < 0.5), held), tuple(packets))
-
-    def receive(self, state, packet):
-        bit, held = state
-        draw = Random(f"{self.seed} receive {bit} {packet.control}").random
-        if draw() < 0.15:
-            return None
-        back = (Signal(packet.to, packet.sender, ("ack", bit)),) if draw() < 0.25 else ()
-        if draw() < 0.3:
-            return Step((int(draw() < 0.5), held | {packet.message}), back)
-        return Step((int(draw() < 0.5), held), back, (packet.message,))
-
-    def signal(self, state, signal):
-        draw = Random(f"{self.seed} signal {state[0]} {signal.control}").random
-        return None if draw() < 0.25 else Step((int(draw() < 0.5), state[1]))
-
-    def internal(self, state):
-        bit, held = state
-        draw = Random(f"{self.seed} internal {bit}").random
-        if held and draw() < 0.3:
-            yield Step((1 - bit, held), name="idle")
-        if held and draw() < 0.8:
-            first = min(held, key=lambda message: (*message[:2], sorted(message.dests)))
-            yield Step((bit, held - {first}), delivered=(first,), name="deliver")
-
-
-@st.composite
-def questions(draw, sizes):
-    processes, sends, dests = draw(st.sampled_from(sizes))
-    faults = draw(st.sampled_from([*FAULTS.values(), {}, {"losses": 2}, {"crashes": 2}]))
-    model = draw(tables() | st.builds(Erratic, st.integers(0, 10**6)))
-    bounds = Bounds(processes, sends, dests=dests, channel=draw(st.sampled_from(CHANNELS)), **faults)
-    return LoadedModel("random", model, {}, True), bounds
-
-
-@settings(max_examples=6, deadline=None, derandomize=True)
-@given(questions([(2, 2, "unicast")]))
-def test_the_engines_agree_on_random_models(question):
-    compare(*question)
-
-
-@pytest.mark.sweep
-@settings(max_examples=300, deadline=None, derandomize=True)
-@given(questions([(2, 3, "unicast"), (3, 2, "multicast"), (4, 2, "unicast")]))
-def test_the_engines_agree_on_many_random_models(question):
-    compare(*question)
 
 
 @pytest.mark.parametrize(

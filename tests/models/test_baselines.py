@@ -115,7 +115,7 @@ def test_the_engine_agrees_with_the_reference_explorer(spec: str, self_addressed
     broadcast = loaded.model.load == "broadcast"
     processes, sends = (3, 3) if broadcast and self_addressed != "network" else (2, 3)
     bounds = Bounds(processes, sends, dests=loaded.model.load, self_addressed=self_addressed)
-    found = ReferenceExplorer(ModelCalls(loaded, bounds)).explore()
+    found = ReferenceExplorer(loaded.model, bounds).explore()
     result = explored(spec, processes=processes, sends=sends, self_addressed=self_addressed)
     assert (*counts(result), result.depth) == (len(found.states), found.transitions, found.depth)
     assert violated(result) == {name: steps for name, steps in found.violated.items() if name in BUILT_IN}
@@ -185,7 +185,7 @@ def test_an_own_copy_of_bss_that_is_tested_at_the_send_waits_as_in_the_network()
 def test_prs_is_optimal_in_no_load_per_state_and_copy(load: str, in_state: int, in_copy: int) -> None:
     """PRS-5: in broadcast a covered pair stays in CB from 4 steps on, in unicast from 6 steps on."""
     bounds = Bounds(processes=3, sends=3 if load != "unicast" else 4, dests=load)
-    found = ReferenceExplorer(ModelCalls(load_model("prs", ["PRS-4b"]), bounds)).explore()
+    found = ReferenceExplorer(load_model("prs", ["PRS-4b"]).model, bounds).explore()
     expected = {"Minimality": in_state, "RedundantInState": in_state, "RedundantInPacket": in_copy}
     assert found.violated == expected
 

@@ -7,8 +7,6 @@ from typing import Any
 import pytest
 
 from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.loading import LoadedModel
 from precede.models import Message, Packet, Signal, Step
 from precede.models.birman_joseph_stable import BirmanJosephStable, BirmanJosephStableState
 from reference_explorer import Found, ReferenceExplorer
@@ -24,7 +22,7 @@ def one(steps: object) -> Step:
 
 
 def explored(model: BirmanJosephStable, **bounds: Any) -> tuple[ReferenceExplorer, Found]:
-    naive = ReferenceExplorer(ModelCalls(LoadedModel("model", model, {}, True), Bounds(**bounds)))
+    naive = ReferenceExplorer(model, Bounds(**bounds))
     return naive, naive.explore(50_000)
 
 

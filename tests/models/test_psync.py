@@ -7,8 +7,6 @@ from typing import Any
 import pytest
 
 from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.loading import LoadedModel
 from precede.models import Message, Packet, Signal, Step
 from precede.models.psync import Psync, PsyncState
 from precede.models.psync_requests import PsyncRequests, PsyncRequestsState
@@ -132,9 +130,7 @@ def test_a_request_is_repeated_as_often_as_the_parameter_says() -> None:
 
 def held_for_ever(model: PsyncRequests, **bounds: Any) -> tuple[Found, int]:
     """The states, and how many of those in which nothing moves have a message that arrived and is not delivered."""
-    naive = ReferenceExplorer(
-        ModelCalls(LoadedModel("model", model, {}, True), Bounds(**({"dests": model.load} | bounds)))
-    )
+    naive = ReferenceExplorer(model, Bounds(**({"dests": model.load} | bounds)))
     found = naive.explore(50_000)
     holding = [g for g in found.states if any(local.state != "down" and local.held for local in g.locals)]
     return found, sum(not naive.moves(g) for g in holding)

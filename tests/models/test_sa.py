@@ -7,13 +7,15 @@ from typing import Any
 
 import pytest
 
+from precede import check
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
+from precede.checker.engine import explore
 from precede.checker.errors import ModelError
 from precede.checker.loading import load_model
 from precede.models import Message, Packet, Signal, Step
 from precede.models.sa import SA, SAState
-from reference_explorer import ReferenceExplorer, explored
+from reference_explorer import explored
 
 M = (
     (0, 2, 1),
@@ -251,15 +253,14 @@ def test_self_addressed_messages_are_forbidden_by_default() -> None:
 
 def test_a_wrong_threshold_is_an_error_of_the_model() -> None:
     with pytest.raises(ModelError, match="threshold of 1 or more"):
-        explored(SA(K=-1))
+        check(SA(K=-1))
 
 
 @pytest.mark.sweep
 def test_every_step_runs_and_both_waits_are_entered() -> None:
     loaded = load_model("sa")
     calls = ModelCalls(replace(loaded, model=replace(loaded.model, K=2)), Bounds(processes=3, sends=3))
-    ReferenceExplorer(calls).explore()
-    labels = {count.label: count for count in calls.labels() or ()}
+    labels = {count.label: count for count in explore(calls, calls.bounds, ()).labels or ()}
     assert {label.split()[0] for label in labels} == {"u1", "u2", "d1", "d2", "x1", "x2", "x3"}
     assert [label for label, count in labels.items() if not count.fired or count.changed == 0] == []
     assert labels["d1"].waited

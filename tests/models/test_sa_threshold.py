@@ -9,13 +9,10 @@ from typing import Any
 import pytest
 
 from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.history import Past
-from precede.checker.loading import LoadedModel
 from precede.models import Message, Model, Packet, Signal, Step, Steps
 from precede.models.sa import SA, SAState
 from precede.models.sa_matrix import Matrix, Vector, entries
-from reference_explorer import Found, Global, Local, ReferenceExplorer, Transit, explored
+from reference_explorer import Found, Global, ReferenceExplorer, Transit, explored
 
 
 def steps_of(steps: Steps) -> list[Step]:
@@ -97,8 +94,8 @@ def followed(model: Model, script: list[tuple[Any, ...]], **bounds: Any) -> tupl
     """The state after a script of sends (process, destinations) and receipts (process, sender, number), and what the
     last step violates."""
     within = Bounds(**({"processes": 4, "sends": 9} | bounds))
-    naive = ReferenceExplorer(ModelCalls(LoadedModel("model", model, {}, True), within))
-    state = Global(tuple(Local(naive.calls.start(p), Past()) for p in range(1, within.processes + 1)))
+    naive = ReferenceExplorer(model, within)
+    state = naive.initial
     wrong: set[str] = set()
     for event in script:
         ((state, wrong),) = [(after, wrong) for action, after, wrong in naive.steps(state) if named(action) == event]

@@ -9,6 +9,7 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
+from precede.checker.engine import explore
 from precede.checker.loading import load_model
 from precede.checker.result import LabelCount
 from reference_explorer import ReferenceExplorer
@@ -30,8 +31,8 @@ class Explored(NamedTuple):
 @cache
 def explored(model: str, readings: str = "", bounds: Bounds = THREE) -> Explored:
     calls = ModelCalls(load_model(model, readings.split()), bounds)
-    found = ReferenceExplorer(calls).explore()
-    labels = {count.label: count for count in calls.labels() or ()}
+    found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
+    labels = {count.label: count for count in explore(calls, calls.bounds, ()).labels or ()}
     return Explored(len(found.states), found.transitions, found.depth, found.violated, labels)
 
 

@@ -1,0 +1,105 @@
+"""The verdicts that the manual prescribes for a state graph of the reference explorer, cycles included."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from itertools import combinations
+from typing import Any, NamedTuple
+
+import networkx as nx
+
+from reference_explorer import Found, Global, ReferenceExplorer, all_sent
+
+
+class Expected(NamedTuple):
+    """A verdict, the steps of a shortest finite counterexample, and those of a shortest run to a violating cycle."""
+
+    verdict: str
+    length: int | None
+    stem: int | None
+
+
+class Cycle(NamedTuple):
+    """States that progress steps connect strongly. `is_closed`: no enabled progress step leaves them."""
+
+    states: set[Global]
+    is_fair: bool
+    is_closed: bool
+
+
+class Verdicts:
+    """Evaluates properties on a complete exploration."""
+
+    def __init__(self, explorer: ReferenceExplorer, found: Found) -> None:
+        self.explorer, self.found = explorer, found
+        self.enabled = {state: explorer.moves(state) for state in found.states}
+        self.cycles = list(self.find_cycles())
+
+    def expect(self, name: str) -> Expected:
+        """Return the right result for a built-in property."""
+        length, looping = self.found.violated.get(name), set()
+        pending = {
+            "Delivery": self.explorer.undelivered,
+            "Agreement": self.partly_delivered,
+            "SendProgress": self.refused,
+        }
+        if name in pending:
+            length = self.distance(lambda state: not self.enabled[state] and pending[name](state))
+            for cycle in self.cycles:
+                counts = cycle.is_closed if name == "SendProgress" else cycle.is_fair
+                if counts and set.intersection(*map(pending[name], cycle.states)):
+                    looping |= cycle.states
+        elif name == "TotalOrder":
+            length = self.distance(orders_conflict)
+        if length is not None or looping:
+            return Expected("violated", length, self.distance(looping.__contains__))
+        needs = dict.fromkeys(("CausalOrder", "Integrity", "Agreement"), all_delivered) | {"TotalOrder": shares_two}
+        happens = any(map(needs.get(name, all_sent), self.found.states))
+        return Expected("holds" if happens and self.can_finish() else "incomplete", None, None)
+
+    def distance(self, test: Callable[[Global], Any]) -> int | None:
+        """Return the steps of a shortest run to a state that passes the test."""
+        return next((depth for depth, level in enumerate(self.found.levels) if any(map(test, level))), None)
+
+    def can_finish(self) -> bool:
+        script = self.explorer.script
+        copies = {(message[:2], p) for message in script.messages for p in message.dests} if script else set()
+        return any(copies <= all_delivered(state) for state in self.found.states)
+
+    def partly_delivered(self, state: Global) -> set[Any]:
+        return self.explorer.undelivered(state) & {message for message, _ in all_delivered(state)}
+
+    def refused(self, state: Global) -> set[Any]:
+        taken = {action[1:3] for action, _ in self.found.edges[state] if action[0] == "send"}
+        return set(self.explorer.allowed_sends(state)) - taken
+
+    def progress(self, state: Global) -> list[tuple[Any, Global]]:
+        """Return the progress steps of a state, labelled as in `enabled`."""
+        labelled = ((action[: 1 if action[0] == "joint" else 2], after) for action, after in self.found.edges[state])
+        return [(label, after) for label, after in labelled if label in self.enabled[state]]
+
+    def find_cycles(self) -> Iterator[Cycle]:
+        """Yield the strongly connected components. One has a weakly fair run if a tour of all its steps is fair."""
+        steps = {state: self.progress(state) for state in self.found.states}
+        graph = nx.DiGraph()
+        graph.add_edges_from((state, after) for state in steps for _, after in steps[state])
+        for states in nx.strongly_connected_components(graph):
+            if taken := {label for state in states for label, after in steps[state] if after in states}:
+                always = set.intersection(*(self.enabled[state] for state in states))
+                stays = all(after in states for state in states for _, after in steps[state])
+                held_back = any(self.enabled[state] - {label for label, _ in steps[state]} for state in states)
+                yield Cycle(states, always <= taken, stays and not held_back)
+
+
+def all_delivered(state: Global) -> frozenset[Any]:
+    return frozenset().union(*(local.past.delivered for local in state.locals))
+
+
+def shares_two(state: Global) -> bool:
+    return any(len(set(a) & set(b)) > 1 for a, b in combinations(state.orders, 2))
+
+
+def orders_conflict(state: Global) -> bool:
+    """Return whether two processes made their first deliveries of two messages in opposite orders."""
+    pairs = {pair for order in state.orders for pair in combinations(dict.fromkeys(order), 2)}
+    return any((b, a) in pairs for a, b in pairs)
