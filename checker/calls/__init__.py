@@ -99,8 +99,9 @@ class ModelCalls(Contract):
         composed = []
         for step in steps:
             own = next((p for p in step.packets if isinstance(p, Packet) and p.to == message.sender), None)
-            if own is None and self.program and message in step.delivered:
-                return steps
+            if own is None and message in step.delivered:
+                composed.append(step)
+                continue
             if own is None:
                 raise UsageError(
                     "--self at-send: this model does not transmit the own copy in its send; choose --self network"

@@ -236,6 +236,11 @@ def has_arrived(row, count, head, index, script, pasts, sends, held, locals, pac
             slot = packets.slot[candidate]
             if packets.to[candidate] == to and not allowed[other] and slot >= 0 and slot >> 6 == word:
                 wanted &= ~(np.uint64(1) << np.uint64(slot & 63))
+        for other in range(count):  # a message with several packets waits only if all of them do
+            candidate = row[head + other]
+            slot = packets.slot[candidate]
+            if packets.to[candidate] == to and allowed[other] and slot >= 0 and slot >> 6 == word:
+                wanted |= first[word] & ~pasts.own[past, word] & (np.uint64(1) << np.uint64(slot & 63))
         item = locals.held[row[to]]
         while item > 0:
             event = held.event[item]

@@ -111,11 +111,15 @@ def add_rendezvous(
     complete = True
     ways = count_alternatives(steps, first)
     alternative, end = 0, ways
+    is_enabled = False  # a combination is first tried without transmitting, so that a disabled one reaches nothing
     while alternative < end and missing.length[0] == 0:
         step, rest, product = first + alternative % ways, alternative // ways, ways
         new = start_successor(row, successors)
-        take_step(new, place // system.width, step, system, locals, packets, steps, local_packets, missing)
-        flags = steps.flags[step] & ~(PACKET_MISSING | PACKET_REDUNDANT)  # these packets are never in transit
+        new[place // system.width] = steps.next[step]
+        if is_enabled:
+            transmit(new, step, system, packets, steps, local_packets, missing)
+        flags = steps.flags[step] & ~locals.flags[steps.next[step]]  # only the states after the whole step count
+        flags &= ~(PACKET_MISSING | PACKET_REDUNDANT)  # these packets are never in transit
         possible = missing.length[0] == 0
         for process in range(system.processes):
             for item in range(steps.first[step], steps.first[step] + steps.length[step]):
@@ -132,13 +136,22 @@ def add_rendezvous(
                 if product > ALTERNATIVES:
                     missing.length[0] = TOO_MANY_ALTERNATIVES
                     return False
-                index = system.head
-                while new[index] != packet:
-                    index += 1
-                remove_packet(new, index)
-                take_step(new, process, receipt, system, locals, packets, steps, local_packets, missing)
-                flags |= steps.flags[receipt]
+                new[process] = steps.next[receipt]
+                flags |= steps.flags[receipt] & ~locals.flags[new[process]]
+                if is_enabled:
+                    index = system.head
+                    while new[index] != packet:
+                        index += 1
+                    remove_packet(new, index)
+                    transmit(new, receipt, system, packets, steps, local_packets, missing)
         if possible and rest == 0:
+            is_enabled = not is_enabled
+            if is_enabled:
+                continue
+            for process in range(system.processes):
+                if new[process] != row[process]:
+                    locals.reached[new[process]] = 1
+                    flags |= locals.flags[new[process]]
             action = place * ALTERNATIVES + alternative
             note(found, flags, number, action)
             add_successor(successors, hash_row(new, system.head), number, action)

@@ -192,7 +192,7 @@ class Comparison:
         if result.complete and result.engine != "histories" and not self.explorer.initial.orders:
             counts = result.distinct_states, result.transitions, result.local_states, result.packets
             right = len(self.found.states), self.found.transitions, *self.count_parts()
-            compared = 2 if self.bounds.channel == "rendezvous" else 4  # the engine also counts those within a step
+            compared = 3 if self.bounds.channel == "rendezvous" else 4  # the engine also counts packets within a step
             assert counts[:compared] == right[:compared], f"states, transitions, locals, packets: {counts}, not {right}"
             assert result.search == "dfs" or result.depth == self.found.depth, (result.depth, self.found.depth)
             self.tally["counts"] += 1

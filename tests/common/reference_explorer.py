@@ -25,7 +25,7 @@ class TooManyStates(AssertionError):
 
 
 class Original(Message):
-    """The object that `send` receives when processes can restart. Its attribute `means` is the id of that send."""
+    """The object that `send` receives when processes can restart. `tag` counts the sends before the restart."""
 
 
 def typed(value: Any) -> Any:
@@ -33,8 +33,8 @@ def typed(value: Any) -> Any:
     kind = type(value)
     if kind is int or kind is str or value is None:
         return value
-    if kind is Original:
-        return (Original, value.means, *value) if vars(value) else typed(Message(*value))
+    if isinstance(value, Message):
+        return Message, getattr(value, "tag", None), *value
     if isinstance(value, tuple):
         return kind, *map(typed, value)
     if isinstance(value, frozenset):
@@ -219,7 +219,6 @@ class ReferenceExplorer:
             yield state, wrong
             return
         rest = state._replace(network=self.without(state.network, transits[0]))
-        wrong = wrong.union(self.wrong_facts(transits[0]))
         for effect in self.offered(state, transits[0]):
             yield from self.receive_all(self.apply(rest, effect), transits[1:], wrong | effect.wrong)
 
@@ -301,8 +300,7 @@ class ReferenceExplorer:
             delivered.append(sent.id)
         for packet in step.packets:
             carried = identify(packet.message, local, current, None) if isinstance(packet, Packet) else None
-            labelled = packet._replace(message=self.shown(carried)) if carried else packet
-            transits.append(Transit(self.intern(labelled), carried))
+            transits.append(Transit(self.intern(packet), carried))
         is_under_way = any(t.sent == current and t.packet.to == p for t in transits)
         arrives = not is_send or (self.bounds.self_addressed == "at-send" and not is_under_way)
         arrived = local.held | {current} if current and arrives and p in current.message.dests else local.held
@@ -315,7 +313,7 @@ class ReferenceExplorer:
         if not self.bounds.restarts:
             return sent.message
         message = Original(*fields_of(sent))
-        message.means = sent.id
+        message.tag = sent.earlier
         return message
 
     def intern(self, value: Any) -> Any:
@@ -422,8 +420,8 @@ def fields_of(sent: Sent) -> Message:
 def identify(message: Message, local: Local, current: Sent | None, delivered_at: int | None) -> Sent:
     """Return the send that a model's message means; `delivered_at` is None in packets and in sends."""
     known = local.held | local.past.sent | (current.past.sent | {current} if current else set())
-    means = getattr(message, "means", None)
-    oldest_first = sorted((s for s in known if fields_of(s) == message and means in (None, s.id)), key=lambda s: s.id)
+    tag = getattr(message, "tag", None)
+    oldest_first = sorted((s for s in known if fields_of(s) == message and tag in (None, s.earlier)), key=lambda s: s.id)
     newest_first, now = oldest_first[::-1], [s for s in oldest_first if s == current]
     if delivered_at is None:
         return (now + [s for s in newest_first if s in local.held] + newest_first)[0]
