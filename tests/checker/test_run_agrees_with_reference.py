@@ -88,7 +88,7 @@ def test_a_run_has_the_steps_states_and_verdicts_of_the_reference_explorer(model
             wrong = set(naive.wrong_in(state))
             for property in ("Delivery", "NoNeedlessDelay", "Minimality"):
                 assert broken_at_end(run, property) == (property in wrong), property
-            assert bool(run.undelivered()) == naive.undelivered(state)
+            assert bool(run.undelivered()) == bool(naive.undelivered(state))
             if not following:
                 break
             rare = [f for f in following if isinstance(f[0], FaultEvent)]

@@ -421,7 +421,9 @@ def identify(message: Message, local: Local, current: Sent | None, delivered_at:
     """Return the send that a model's message means; `delivered_at` is None in packets and in sends."""
     known = local.held | local.past.sent | (current.past.sent | {current} if current else set())
     tag = getattr(message, "tag", None)
-    oldest_first = sorted((s for s in known if fields_of(s) == message and tag in (None, s.earlier)), key=lambda s: s.id)
+    oldest_first = sorted(
+        (s for s in known if fields_of(s) == message and tag in (None, s.earlier)), key=lambda s: s.id
+    )
     newest_first, now = oldest_first[::-1], [s for s in oldest_first if s == current]
     if delivered_at is None:
         return (now + [s for s in newest_first if s in local.held] + newest_first)[0]

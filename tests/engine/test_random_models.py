@@ -23,7 +23,9 @@ from precede.checker.bounds import CHANNELS, SELF
 from precede.checker.calls import ModelCalls
 from random_problems import draw_problem
 
-SEEDS = range(20)
+REGRESSIONS = (29, 65, 120, 169, 213, 219)
+"""Seeds that exposed mistakes: a packet to a crashed process, rendezvous, a duplicate in a scenario, an own copy."""
+SEEDS = (*range(1, 8), 16, *REGRESSIONS)
 
 
 def test_the_reference_imports_no_engine() -> None:

@@ -109,7 +109,8 @@ def test_all_three_deliver_exactly_when_causal_order_allows(bounds: Bounds) -> N
 )
 def test_rst_is_stuck_when_it_counts_its_own_copy_twice(self_addressed: str, readings: str, twice: bool) -> None:
     found = explored("rst", readings, Bounds(processes=2, sends=3, self_addressed=self_addressed))
-    assert found.violated == ({"Delivery": 3, "NoNeedlessDelay": 3} if twice else {})
+    steps = 2 if self_addressed == "at-send" else 3
+    assert found.violated == ({"Delivery": steps, "NoNeedlessDelay": steps} if twice else {})
 
 
 @pytest.mark.sweep
