@@ -129,7 +129,7 @@ class Comparison:
     def sends_unusual(self, state: Global) -> bool:
         """Return whether an enabled send has an unusual packet; those of a rendezvous are in no state."""
         sends = (action[1:] for action, _ in self.found.edges[state] if action[0] == "send")
-        effects = (self.explorer.send(p, state.locals[p - 1], dests)[number][0] for p, dests, number in sends)
+        effects = (self.explorer.send(p, state.locals[p - 1], dests)[number] for p, dests, number in sends)
         return not all(packet_is_usual(self.explorer.model, t.packet) for effect in effects for t in effect.transits)
 
     def satisfies(self, name: str, state: Global) -> bool:

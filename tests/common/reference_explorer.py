@@ -205,8 +205,8 @@ class ReferenceExplorer:
                 yield from ((p, dests) for dests in self.bounds.destination_sets(p))
 
     def send_steps(self, state: Global, p: int, dests: frozenset[int]) -> Iterator[Transition]:
-        for number, (effect, own) in enumerate(self.send(p, state.locals[p - 1], dests)):
-            met = [t for t in effect.transits[:own] if t.sent and self.bounds.channel == "rendezvous"]
+        for number, effect in enumerate(self.send(p, state.locals[p - 1], dests)):
+            met = [t for t in effect.transits if t.sent and self.bounds.channel == "rendezvous"]
             met.sort(key=lambda transit: transit.packet.to)
             for after, wrong in self.receive_all(self.apply(state, effect), met, effect.wrong):
                 yield ("send", p, dests, number), after, wrong
@@ -255,26 +255,27 @@ class ReferenceExplorer:
 
     # Steps of one process
 
-    def _send(self, p: int, local: Local, dests: frozenset[int]) -> list[tuple[Effect, int]]:
-        """Return the alternatives of a send, each with the number of transmissions that `send` itself made."""
+    def _send(self, p: int, local: Local, dests: frozenset[int]) -> list[Effect]:
         message, found = Message(p, number_sent(local, p) + 1, dests), []
         steps = alternatives(self.model.send(local.state, self.shown(Sent(message, local.past, None, local.before))))
-        for step, own in distinct(both for first in steps for both in self.with_own_copy(p, first)):
+        if p in dests and self.bounds.self_addressed == "at-send":
+            steps = distinct(both for first in steps for both in self.with_own_copy(p, first))
+        for step in steps:
             sent = Sent(message, local.past, step.depends_on, local.before)
             started = local._replace(past=local.past.after_send(message, step.depends_on, local.before))
-            found.append((self.effect(p, started, step._replace(depends_on=None), sent, is_send=True), own))
+            found.append(self.effect(p, started, step._replace(depends_on=None), sent, is_send=True))
         return found
 
-    def with_own_copy(self, p: int, step: Step) -> list[tuple[Step, int]]:
+    def with_own_copy(self, p: int, step: Step) -> list[Step]:
         """Combine a send with each receipt of the sender's own copy, for --self at-send."""
         own = [i for i, packet in enumerate(step.packets) if isinstance(packet, Packet) and packet.to == p]
         found = []
-        if own and self.bounds.self_addressed == "at-send":
+        if own:
             rest = step.packets[: own[0]] + step.packets[own[0] + 1 :]
             for then in alternatives(self.model.receive(step.state, step.packets[own[0]])):
                 both = Step(then.state, rest + then.packets, step.delivered + then.delivered, step.depends_on)
-                found.append((both, len(rest)))
-        return found or [(step, len(step.packets))]
+                found.append(both)
+        return found or [step]
 
     def _receive(self, local: Local, transit: Transit) -> list[Effect]:
         call: Callable[..., Any] = self.model.receive if transit.sent else self.model.signal
