@@ -109,6 +109,7 @@ def check(
     steps: int | None = None,
     fingerprints: bool = False,
     symmetry: bool = False,
+    assume_symmetry: bool = False,
     search: str = "bfs",
     seed: int = 0,
     walks: int = 10_000,
@@ -159,7 +160,9 @@ def check(
         elif mode is DIRECTED:
             found = _sought(question, runs or DEFAULT_RUNS, seed, time_limit)
         else:
-            how = Search(engine, search, "fingerprints" if fingerprints else "rows", symmetry, seed, walks)
+            how = Search(
+                engine, search, "fingerprints" if fingerprints else "rows", symmetry, seed, walks, assume_symmetry
+            )
             said = answer(replace(question, search=how))
             lines = [*said.result_lines(verbose), *said.run_lines()]
             found = Checked.of(lines, said.result, said.result.as_json(), said.trace)

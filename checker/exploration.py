@@ -12,9 +12,11 @@ from math import log
 from .calls import ModelCalls
 from .engine import Limits, explore
 from .engine.limits import too_many_states
+from .engine.past_detail import FULL
 from .errors import ModelError, PropertyError, UsageError
 from .histories import FailedCall, explore_histories, why_not
 from .histories.applicability import needs_transmissions
+from .histories.check import NOT_EXACT
 from .histories.confirmation import SHORTER
 from .histories.protocol import ENDLESS
 from .program_verdicts import confirmed
@@ -28,6 +30,7 @@ from .vacuity import require_finished_scenario
 CALLED_IN_NO_RUN = (
     "the model failed on a step that may not occur in any real run, so global states were searched instead"
 )
+NOT_SYMMETRIC = "symmetry could not be verified for every call, so all states were searched"
 FIRST_STATES = 200_000
 """The global states of a program or a scenario that are searched before an engine is chosen."""
 FEW_STATES = 500_000
@@ -115,7 +118,30 @@ class _Engines:
             keep="orbits" if search.symmetry else search.keep, limits=self._left(most), scenario=question.scenario,
             on_progress=self.on_progress, seed=search.seed, walks=search.walks,
         )  # fmt: skip
-        return self._counted(result)
+        self._counted(result)
+        if not search.symmetry or search.assume_symmetry:
+            return result
+        if not result.complete and all(p.verdict != "holds" for p in result.properties):
+            return result  # its counterexamples are real runs
+        if self._is_symmetric(question):
+            return self.in_all(replace(result, symmetry="verified"))
+        question.calls.forget_marks()
+        full = self.states(replace(question, search=replace(search, symmetry=False)), most)
+        return self.in_all(replace(full, notes=(*full.notes, NOT_SYMMETRIC)))
+
+    def _is_symmetric(self, question: Question) -> bool:
+        """Return whether pasts identify states, and every call within the bound agrees with its renamings.
+
+        The closure of histories contains all these calls, and is far smaller than the set of global states.
+        """
+        with suppress(UsageError, ModelError), question.calls.marks_apart():
+            closure = explore_histories(
+                question.calls, question.bounds, tuple(p for p in question.properties if p == "Minimality"),
+                limits=replace(self._left(None), states=None), on_progress=self.on_progress, weight=FULL,
+                by_symmetry=True, shorter_within=0,
+            )  # fmt: skip
+            return self._counted(closure).symmetry == "verified" and NOT_EXACT not in closure.notes
+        return False
 
     def histories(self, question: Question, shorter_within: int, most: int | None = None) -> Result:
         """Compute the closure; with `most`, only about so many local states."""
@@ -124,7 +150,7 @@ class _Engines:
             result = explore_histories(
                 question.calls, question.bounds, question.properties, limits=self._left(most),
                 on_progress=self.on_progress, by_symmetry=question.search.symmetry, shorter_within=shorter_within,
-                scenario=question.scenario,
+                scenario=question.scenario, assume_symmetry=question.search.assume_symmetry,
             )  # fmt: skip
         except FailedCall:
             self.seconds += time.monotonic() - started

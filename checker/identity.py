@@ -22,7 +22,7 @@ from typing import Any, TypeVar
 
 Value = TypeVar("Value")
 
-MAX_CACHED = 1 << 13
+MAX_CACHED = 1 << 10
 """The cache of canonical forms is emptied when it has this many entries."""
 
 ATOMS = frozenset({int, str, bytes, NoneType})

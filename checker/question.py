@@ -47,8 +47,12 @@ class Search:
     symmetry: bool = False
     seed: int = 0
     walks: int = 10_000
+    assume_symmetry: bool = False
+    """Implies `symmetry`, and tests it on a sample of the calls only."""
 
     def __post_init__(self) -> None:
+        if self.assume_symmetry:
+            object.__setattr__(self, "symmetry", True)
         for option, value, known in (("engine", self.engine, ENGINES), ("search", self.order, ORDERS)):
             if value not in known:
                 raise UsageError(f"{option} {value!r} is not one of {', '.join(known)}")

@@ -117,6 +117,8 @@ def verdict_sentence(result: Result) -> str:
     runs = assumptions(result.bounds, result.scenario)
     if result.order == "semantic":
         runs += ", ordering only messages that depend on each other"
+    if result.symmetry == "assumed":
+        runs += ", assuming process symmetry"
     if result.verdict == "holds":
         return f"holds for all runs of {runs}{unchecked_order(p.name for p in result.properties)}"
     if result.verdict == "violated":

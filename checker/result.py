@@ -220,6 +220,9 @@ class Result:
         """The reasons why the verdict may mean less than it seems to."""
         return self.sending.warnings if self.sending else []
 
+    symmetry: str | None = None
+    """With symmetry reduction: `verified` on every call, or `assumed` after a test of some calls."""
+
     @property
     def verdict(self) -> str:
         """A violation beats incomplete; `holds` only when the whole bound was explored.
@@ -288,6 +291,7 @@ class Result:
             pairs=self.pairs,
             pasts=self.pasts,
             orbits=self.orbits,
+            symmetry=self.symmetry,
             omission_probability=self.omission_probability,
             seconds=round(self.seconds, 3),
             peak_memory_bytes=self.peak_memory_bytes,

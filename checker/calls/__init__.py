@@ -5,31 +5,38 @@ from __future__ import annotations
 import inspect
 import traceback
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from itertools import islice
+from operator import is_
 from typing import Any
 
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 
 from ..bounds import Bounds
 from ..errors import ModelError, Stop, UsageError
+from ..identity import freeze, identical
 from ..incarnations import tag_message
 from ..loading import LoadedModel
-from ..loading.user_code import calls_user_code, one_line, one_thread, prints_to_stderr, raise_if_stop
+from ..loading.user_code import calls_user_code, listed, one_line, one_thread, prints_to_stderr, raise_if_stop
 from ..programs import Program
 from ..result import LabelCount
 from .contract import MOST_ALTERNATIVES, Contract
-from .values import defect, image, is_plain
+from .hidden_state import Call, HiddenState
+from .set_order import CANONICAL, REVERSED, ROTATED, UNCHANGED, SetOrder, behaviour_of
+from .values import defect, is_plain
 
 FIRST_CALLS = 250
 SAMPLED = 1024
 """After FIRST_CALLS, one in this many calls of a built-in model is checked in full. A user's model always is."""
 
+ROTATED_CALLS, ROTATED_SAMPLE = 500, 64
+"""Sets are reversed in every call. They are also rotated in the first calls with sets, and then in a sample."""
+
 STEPPING = ("send", "receive", "signal", "internal", "joint")
 """The methods that answer with alternatives."""
 
-CAUSES = "it may use random numbers, time, a counter, a cache, id(), NaN, or a mutable value that it changes"
+CAUSES = "it may use random numbers, time, a counter, a cache, id(), or a class that it defines in each call"
 
 
 class ModelCalls(Contract):
@@ -54,6 +61,8 @@ class ModelCalls(Contract):
             raise UsageError(_forbids_own(loaded, bounds))
         if bounds.losses:
             self.model = self._for_losses()
+        self._calls_with_sets = 0
+        self._hidden: HiddenState | None = None
 
     def _for_losses(self) -> Model:
         model = self._evaluate("for_losses", (self.bounds.losses,))
@@ -216,23 +225,83 @@ class ModelCalls(Contract):
         return answer
 
     def _call_twice(self, method: str, checked: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
-        """Call the model twice, to detect nondeterminism, mutable values and changes to the arguments."""
-        before = None if is_plain([arguments]) else image(arguments)
+        """Call the model again, to detect nondeterminism, changed arguments, hidden state and a use of set order."""
+        if self._hidden is None and not self._is_built_in:
+            self._hidden = HiddenState(self.model, self._start_all, self._repeats)
+        before = None if is_plain([arguments]) else [*map(freeze, arguments)]
         answer = self._call_once(method, checked, arguments)
+        marks = bytes(self._marks)
         self._check_values(method, answer)
-        again = checked(self._evaluate(method, _equal_but_other(arguments)), *arguments)
-        if before is not None and image(arguments) != before:
+        if before is not None and [*map(freeze, arguments)] != before:
             raise self._broken(f"{method} changes the state or packet that it is given: return new values instead")
-        if not self._equal(method, again, answer):
-            raise self._broken(f"{method} gave two answers to the same call: {CAUSES}")
+        call = Call(method, checked, arguments, answer)
+        if self._is_built_in or all(map(is_, map(REVERSED.apply, arguments), arguments)):
+            self._require_same_answer(call)
+        else:
+            answer = self._test_set_orders(call)
+        if self._hidden and (dependent := self._hidden.find_dependent_call(call)):
+            raise self._impure(dependent.method)
+        self._marks[:] = marks
         return answer
 
-    def _equal(self, method: str, again: Any, answer: Any) -> bool:
+    def _repeat(self, call: Call, order: SetOrder | None = None) -> Any:
+        """Make a call again, with its sets in `order`. Return `call.answer` itself if the new answer is identical."""
+        method, checked, arguments, answer = call
+        again = self._evaluate(method, _equal_but_other(map(order.apply, arguments) if order else arguments))
+        if again is None and method in STEPPING and not answer:
+            return answer
+        again = checked(again, *arguments)
+        return answer if identical(again, answer) else again
+
+    def _repeats(self, call: Call, order: SetOrder | None = None) -> bool:
         try:
-            return bool(again == answer)
-        except BaseException as error:
-            raise_if_stop(error)
-            raise self._broken(f"{method} returns a value that cannot be compared: {one_line(error)}") from error
+            return self._repeat(call, order) is call.answer
+        except ModelError:
+            return False
+
+    def _require_same_answer(self, call: Call) -> None:
+        if self._repeat(call) is not call.answer:
+            raise self._impure(call.method)
+
+    def _test_set_orders(self, call: Call) -> Any:
+        """Raise ModelError if the behaviour depends on the order of a set; else return the answer to use."""
+        self._calls_with_sets = count = self._calls_with_sets + 1
+        answer, rule = call.answer, self.channel_rule
+        for order in (REVERSED, *ROTATED) if count <= ROTATED_CALLS or count % ROTATED_SAMPLE == 0 else (REVERSED,):
+            with suppress(ModelError):
+                again = self._repeat(call, order)
+                if again is call.answer:
+                    continue
+                if call.method in STEPPING and behaviour_of(again, rule) == behaviour_of(call.answer, rule):
+                    # Schedules name alternatives and packets by position, so identical arguments must give one order.
+                    answer = self._repeat(call, CANONICAL)
+                    if answer is call.answer or behaviour_of(answer, rule) == behaviour_of(call.answer, rule):
+                        continue
+            self._require_same_answer(call)
+            if not self._repeats(call, UNCHANGED):
+                return call.answer
+            if self._hidden and self._hidden.find_dependent_call(call):
+                raise self._impure(call.method)
+            raise self._broken(
+                f"{call.method} depends on the iteration order of a set, which may differ between equal sets: use "
+                "sorted(...) or min(...), keep the items in a tuple, or give one alternative for each choice"
+            )
+        return answer
+
+    def _start_all(self) -> None:
+        """Start the processes in descending order, which exposes a variable that remembers the last one."""
+        for process in range(self.bounds.processes, 0, -1):
+            self._evaluate("start", (process, self.bounds.processes))
+
+    def _impure(self, method: str) -> ModelError:
+        """Return the error for two answers to one call, and reset the model's variables for a later check."""
+        if self._hidden is None or not (paths := self._hidden.initial.changed_paths()):
+            return self._broken(f"{method} gave two answers to the same call: {CAUSES}")
+        self._hidden.initial.restore()
+        return self._broken(
+            f"{method} gave two answers to the same call: the model keeps state outside its state, in "
+            f"{listed(paths, 3)}; move it into the state that start and each Step return"
+        )
 
     @calls_user_code
     def _evaluate(self, method: str, arguments: tuple[Any, ...]) -> Any:
@@ -284,9 +353,9 @@ class ModelCalls(Contract):
                 raise self._broken(f"{method} returns {what} that holds {found}")
 
 
-def _equal_but_other(arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+def _equal_but_other(arguments: Iterable[Any]) -> tuple[Any, ...]:
     """The arguments with packets copied, which exposes a model that relies on object identity."""
-    return tuple([Packet(*value) if isinstance(value, Packet) else value for value in arguments])
+    return tuple([Packet(*value) if type(value) is Packet else value for value in arguments])
 
 
 def _forbids_own(loaded: LoadedModel, bounds: Bounds) -> str:

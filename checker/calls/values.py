@@ -27,7 +27,7 @@ INSTEAD = {
 def is_plain(values: Sequence[Any]) -> bool:
     """Whether `values` are nested tuples and frozensets of atoms, which have no `defect` and cannot be changed.
 
-    This is several times as fast as `defect` and `image`, because it goes level by level without recursion.
+    This is several times as fast as `defect`, because it goes level by level without recursion.
     """
     for _ in range(DEEPEST):
         if not all(map(isinstance, values, _CONTAINERS)):
@@ -66,19 +66,6 @@ def a(value: Any) -> str:
     """The type of `value` with its article."""
     name = type(value).__name__
     return f"an {name}" if name[0] in "aeiouAEIOU" else f"a {name}"
-
-
-def image(value: Any) -> Any:
-    """A copy of what `value` holds: two images differ when the value was changed between them."""
-    if type(value) in ATOMS or isinstance(value, Enum):
-        return value
-    if isinstance(value, tuple | list):
-        return tuple(value) if ATOMS.issuperset(map(type, value)) else tuple(map(image, value))
-    if isinstance(value, frozenset | set):
-        return frozenset(map(image, value))
-    if isinstance(value, dict):
-        return tuple((image(key), image(part)) for key, part in value.items())
-    return type(value), tuple(map(image, _parts(value)))
 
 
 def _parts(value: Any) -> list[Any]:

@@ -37,6 +37,9 @@ check_options = apply_options(
                  help="Save memory: keep only a 64-bit hash of each global state, and the states on disk."),
     click.option("--symmetry", is_flag=True,
                  help="Explore only one of the states that differ just by a renaming of processes."),
+    click.option("--assume-symmetry", is_flag=True,
+                 help="As --symmetry, but faster: test only on a sample of the calls that the model treats all "
+                      "processes alike. The verdict says so."),
     click.option("--search", type=click.Choice([*ORDERS, "directed"]), default="bfs", show_default=True,
                  help="bfs finds shortest counterexamples. random and directed try only some runs, so they never say "
                       "`holds`; directed prefers runs with late packets, and suits 4 or more processes."),
@@ -70,6 +73,7 @@ def check(
     verbose: bool,
     fingerprints: bool,
     symmetry: bool,
+    assume_symmetry: bool,
     search: str,
     seed: int,
     walks: int,
@@ -95,7 +99,7 @@ def check(
     from ..estimate import Forecast
     from ..progress import STARTING, Progress, ProgressLine
 
-    how = Search(engine, search, "fingerprints" if fingerprints else "rows", symmetry, seed, walks)
+    how = Search(engine, search, "fingerprints" if fingerprints else "rows", symmetry, seed, walks, assume_symmetry)
     question = replace(question, search=how, limits=Limits(max_states, time_limit, memory_limit))
     with ProgressLine() as line:
         line.text(STARTING)

@@ -74,7 +74,7 @@ def _check(evidence: Evidence) -> Task:
     question, given = _asked(evidence.arguments)
     search = Search(
         given["engine"], given["search"], "fingerprints" if given["fingerprints"] else "rows", given["symmetry"],
-        given["seed"], given["walks"],
+        given["seed"], given["walks"], given["assume_symmetry"],
     )  # fmt: skip
     return Check(replace(question, search=search, limits=_limits(given)))
 

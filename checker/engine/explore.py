@@ -132,6 +132,7 @@ def explore(
             labels=calls.labels(),
             scenario=scenario.name if scenario else None,
             orbits=run.orbits,
+            symmetry="assumed" if keep == "orbits" else None,
             omission_probability=run.omission,
             shortest=search == "bfs",
             notes=compilation_notes() + (() if run.omission is None else (OMISSION.format(run.omission),)),

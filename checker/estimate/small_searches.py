@@ -45,6 +45,7 @@ def _searched(question: Question, engine: str, sends: int, limits: Limits) -> Si
         if engine == "histories":
             result = explore_histories(
                 calls, bounds, question.properties, limits=limits, on_progress=note, by_symmetry=how.symmetry,
+                assume_symmetry=how.assume_symmetry,
                 shorter_within=0,
             )  # fmt: skip
         else:

@@ -92,6 +92,7 @@ RESULT = Format(
         "order": "what the model orders: causal, or semantic (only messages that depend on each other)",
         "pairs": "compatible pairs of a local state and a packet; null where states were explored",
         "pasts": "how much the pasts of histories remember: light, settled or full; else null",
+        "symmetry": "with symmetry reduction: verified (on every call) or assumed (tested on some); else null",
         "orbits": "with symmetry, the number of states up to a renaming of processes; else null",
         "omission_probability": "with fingerprints, an upper bound on the probability that a state was missed; else "
         "null",

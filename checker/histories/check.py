@@ -73,7 +73,9 @@ class Check:
         watch: Watch,
         by_symmetry: bool,
         scenario: Scenario | None,
+        assume_symmetry: bool = False,
     ) -> None:
+        self.assume_symmetry = assume_symmetry
         self.scenario = scenario
         self.calls = calls
         self.bounds = bounds
@@ -139,7 +141,7 @@ class Check:
             raise ModelError(f"{self.calls.loaded.name}: start does not return") from None
         judge = UserJudge(Decoder(space), self.properties)
         if not by_transmissions:
-            self.closure = Closure(space, judge, self.watch, self.weight, self.by_symmetry)
+            self.closure = Closure(space, judge, self.watch, self.weight, self.by_symmetry, self.assume_symmetry)
         else:
             self.closure = ProtocolClosure(space, judge, self.watch)
         self.calls.forget_marks()

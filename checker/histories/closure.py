@@ -42,15 +42,22 @@ class Closure:
     """Computes the closure in rounds: index the new objects, let new local states send, and try all new pairs."""
 
     def __init__(
-        self, space: StateSpace, judge: UserJudge, watch: Watch, weight: int, by_symmetry: bool = False
+        self,
+        space: StateSpace,
+        judge: UserJudge,
+        watch: Watch,
+        weight: int,
+        by_symmetry: bool = False,
+        assume_symmetry: bool = False,
     ) -> None:
         """Start on an empty `space`. `weight` is a level of detail from `engine.past_detail`.
 
         With `by_symmetry`, local states that know as many sends as the bound allows are reduced to one frontier for
-        each orbit. Some orbits are kept whole for the symmetry check.
+        each orbit. The symmetry check makes the calls of all other members, or with `assume_symmetry` a sample.
         """
         self.space = space
         self.judge = judge
+        self.assume_symmetry = assume_symmetry
         self.watch = watch
         self.noted = new_noted()
         self.index = new_index(space.processes)
@@ -223,7 +230,11 @@ class Closure:
             )  # fmt: skip
             self.only_compared += only_compared
             self.pairs -= only_compared
-            if self.symmetry.one_in == EVERY and self.pairs + self.only_compared > ALL_COMPARED:
+            if (
+                self.assume_symmetry
+                and self.symmetry.one_in == EVERY
+                and self.pairs + self.only_compared > ALL_COMPARED
+            ):
                 self._compare_some()
         note_receives(
             pairs, results, first_new, self.index.locals, self.noted, space.steps, space.pasts, space.sends,

@@ -38,6 +38,7 @@ def explore_histories(
     on_progress: Callable[[Progress], None] | None = None,
     weight: int | None = None,
     by_symmetry: bool = False,
+    assume_symmetry: bool = False,
     shorter_within: int = SHORTER,
     scenario: Scenario | None = None,
 ) -> Result:
@@ -45,7 +46,7 @@ def explore_histories(
 
     `weight` fixes the detail of pasts (`engine.past_detail`); by default the cheapest level that gives a verdict is
     used. `by_symmetry` switches on process symmetry. A counterexample that is not known to be shortest is compared with
-    the runs in the first `shorter_within` global states.
+    the runs in the first `shorter_within` global states. With `assume_symmetry`, symmetry is tested on a sample only.
 
     Raises UsageError if the engine or symmetry does not apply, and ModelError or PropertyError if the model or a
     property fails. If the failing call may not occur in any real run, the error is FailedCall.
@@ -60,7 +61,7 @@ def explore_histories(
     if weight is not None and weight != FULL and weights == (FULL,):
         raise UsageError(f"{WEIGHTS[weight]} pasts do not decide these properties; they need full pasts")
     with Watch(limits or Limits(), on_progress) as watch:
-        check = Check(calls, bounds, judged, watch, by_symmetry, scenario)
+        check = Check(calls, bounds, judged, watch, by_symmetry, scenario, assume_symmetry)
         for chosen in (weight,) if weight is not None else weights:
             if check.close(chosen):
                 break
@@ -98,6 +99,7 @@ def explore_histories(
             scenario=scenario.name if scenario else None,
             pairs=check.closure.pairs,
             pasts=WEIGHTS[check.weight],
+            symmetry="assumed" if assume_symmetry else None if check.stood_for is None else "verified",
             shortest=is_shortest,
             notes=(*compilation_notes(), *check.notes(), *label_notes),
             judged=judged_there,

@@ -216,10 +216,6 @@ def test_a_packet_or_state_that_is_changed_in_place() -> None:
         (lambda self, me, processes: [me], "holds a list: use a tuple"),
         (lambda self, me, processes: ByIdentity(), "equal only to itself"),
         (lambda self, me, processes: nested(10_000), "nested deeper than 50 levels"),
-        (
-            lambda self, me, processes: Incomparable(),
-            "start returns a value that cannot be compared: ValueError: never",
-        ),
         (lambda self, me, processes: me / 0, "start raised ZeroDivisionError: division by zero"),
     ],
 )
@@ -232,6 +228,10 @@ def test_a_start_that_breaks_the_contract(start: Any, says: str) -> None:
 def test_facts_of_the_wrong_shape(facts: Any) -> None:
     with pytest.raises(ModelError, match=r"facts .*: give "):
         broken("state_facts", lambda self, state: facts).facts_of_state((1, 0))
+
+
+def test_the_equality_of_a_state_is_never_used() -> None:
+    assert isinstance(broken("start", lambda self, me, processes: Incomparable()).start(1), Incomparable)
 
 
 def test_an_exception_names_the_file_and_the_line(tmp_path: Path) -> None:
@@ -276,9 +276,10 @@ def test_at_send_the_senders_own_copy_is_received_in_the_same_step() -> None:
     assert (step.state, [packet.to for packet in step.packets], step.delivered) == ((1, 0), [1, 2], ())
 
 
-def test_at_send_a_send_whose_own_copy_would_wait_is_not_enabled() -> None:
+def test_at_send_a_send_whose_own_copy_would_wait_leaves_it_in_transit() -> None:
     waiting = type("Waiting", (Eager,), {"receive": lambda self, state, packet: None})()
-    assert calls(waiting, self_addressed="at-send").send((1, 0), OWN) == ()
+    (step,) = calls(waiting, self_addressed="at-send").send((1, 0), OWN)
+    assert ([packet.to for packet in step.packets], step.delivered) == ([1, 2], ())
     assert calls(waiting, self_addressed="at-send").send((1, 0), M) != ()
 
 

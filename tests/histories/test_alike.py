@@ -81,7 +81,7 @@ def test_comparing_some_orbits_or_all_keeps_the_same(
     monkeypatch.setattr(closure, "ALL_COMPARED", 10**6)
     every = explore_histories(calls, bounds, asked, by_symmetry=True)
     monkeypatch.setattr(closure, "ALL_COMPARED", 1)
-    some = explore_histories(calls, bounds, asked, by_symmetry=True)
+    some = explore_histories(calls, bounds, asked, by_symmetry=True, assume_symmetry=True)
     whole = explore_histories(calls, bounds, asked)
     assert (every.local_states, every.pairs) == (some.local_states, some.pairs)
     kept = f"by symmetry: the reduced search stands for {whole.local_states:,} process states"

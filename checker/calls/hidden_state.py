@@ -1,0 +1,79 @@
+"""Detects a model that keeps state outside its states: on `self`, on a class, in a closure or in a global.
+
+A change of such a variable is no error, since a cache or a log changes too. It is an error if an answer depends on it.
+So after a change each call is repeated with the initial values, and earlier calls are repeated with the present ones.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from precede.models import Model
+
+from .variables import Snapshot
+
+MAX_CALLS = 64
+"""So many of the first calls are stored, and so many of the latest."""
+FREE_SECONDS = 0.5
+"""After repeated calls have taken so much CPU time, only a sample of the calls is tested."""
+SECONDS_PER_CALL = 5e-6
+"""The mean time that this sample adds to a call."""
+ITEMS_PER_CALL = 1000
+"""Larger tables are compared with their saved values only every few calls."""
+
+
+class Call(NamedTuple):
+    """A call that was made, and its checked answer."""
+
+    method: str
+    checked: Callable[..., Any]
+    arguments: tuple[Any, ...]
+    answer: Any
+
+
+class HiddenState:
+    """Watches the variables of one model."""
+
+    def __init__(self, model: Model, start_all: Callable[[], None], repeats: Callable[[Call], bool]) -> None:
+        """`start_all` calls `start` for every process; `repeats` says whether a call gives its answer again."""
+        self._model, self._start_all, self._repeats = model, start_all, repeats
+        self.initial = Snapshot(model)
+        self._started: Snapshot | None = None
+        self._calls: list[Call] = []
+        self._count = self._next_test = self._tests = 0
+        self._seconds = 0.0
+
+    def find_dependent_call(self, call: Call) -> Call | None:
+        """Note a new call. Return it or an earlier one if its answer depends on a variable that has changed."""
+        self._count += 1
+        if self._count <= 2 * MAX_CALLS:
+            self._calls.append(call)
+        else:
+            self._calls[MAX_CALLS + self._count % MAX_CALLS] = call
+            if self._count < self._next_test:
+                return None
+        if call.method == "start" or self.initial.is_current():
+            self._next_test = self._count + self.initial.size // ITEMS_PER_CALL
+            return None
+        began = time.process_time()
+        found = self._test(call)
+        seconds = time.process_time() - began
+        self._seconds += seconds
+        if self._seconds > FREE_SECONDS:
+            self._next_test = self._count + int(seconds / SECONDS_PER_CALL)
+        return found
+
+    def _test(self, call: Call) -> Call | None:
+        with self.initial.restored():
+            if self._started is None:  # `start` may store constants, such as the number of processes
+                self._start_all()
+                self._started = Snapshot(self._model)
+            self._started.restore()
+            if not self._repeats(call):
+                return call
+        self._tests += 1
+        repeats_all = self._tests <= 16 or self._tests.bit_count() == 1
+        earlier = self._calls if repeats_all else [self._calls[self._tests * 37 % len(self._calls)]]
+        return next((old for old in earlier if old.method != "start" and not self._repeats(old)), None)

@@ -1,0 +1,101 @@
+"""Copies of a call's arguments whose sets iterate in another order, to test that a model does not depend on it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterator
+from operator import is_
+from typing import Any
+
+from precede.models import Message, Step
+
+from ..identity import ATOMS, freeze, identified_as_frozenset, shape_of
+
+MAX_CACHED = 1 << 15
+"""The cache of copies is emptied when it has this many entries."""
+
+_OPERATIONS = (
+    "__and__", "__or__", "__sub__", "__xor__", "__rand__", "__ror__", "__rsub__", "__rxor__", "copy", "difference",
+    "intersection", "symmetric_difference", "union",
+)  # fmt: skip
+
+
+class SetOrder:
+    """Replaces each set of two or more items in a value by `rebuild(items)`.
+
+    The destinations of a message stay as they are: the checker makes them, always in the same way.
+    """
+
+    def __init__(self, rebuild: Callable[[list[Any]], frozenset[Any]]) -> None:
+        self._rebuild = rebuild
+        self._copies: dict[int, tuple[Any, Any]] = {}
+
+    def apply(self, value: Any) -> Any:
+        """Return the copy of an immutable value, or the value itself if it has no such set."""
+        cached = self._copies.get(id(value))
+        if cached is not None:
+            return cached[0]
+        kind = type(value)
+        if kind in ATOMS or isinstance(value, Message):
+            return value
+        shape = None if kind is tuple or kind is frozenset else shape_of(kind)
+        parts = value if shape is None else shape.split(value)
+        copies = [part if type(part) in ATOMS else self.apply(part) for part in parts]
+        if kind is frozenset and len(copies) > 1:
+            copy = self._rebuild(copies)
+        elif all(map(is_, copies, parts)):
+            copy = value
+        else:
+            copy = kind(copies) if shape is None else shape.build(copies)
+        if len(self._copies) >= MAX_CACHED:
+            self._copies.clear()
+        self._copies[id(value)] = copy, value
+        return copy
+
+
+def _permuted(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
+    """Return the order in which sets, and the sets computed from them, iterate as `permute` arranges their items."""
+
+    def iterate(self: Any) -> Iterator[Any]:
+        return iter(self.order or permute([*frozenset.__iter__(self)]))
+
+    def inherit(operation: Callable[..., Any]) -> Callable[..., Any]:
+        def method(*operands: Any) -> Any:
+            result = operation(*operands)
+            return kind(result) if type(result) is frozenset and len(result) > 1 else result
+
+        return method
+
+    def rebuild(items: list[Any]) -> frozenset[Any]:
+        order = permute(items)
+        copy = kind(order)  # `set(copy)` bypasses `__iter__`, but sees the order of insertion where hashes collide
+        copy.order = order
+        return copy  # type: ignore[no-any-return]
+
+    members = {name: inherit(getattr(frozenset, name)) for name in _OPERATIONS}
+    kind: Any = identified_as_frozenset(type("frozenset", (frozenset,), members | {"__iter__": iterate, "order": ()}))
+    return SetOrder(rebuild)
+
+
+UNCHANGED = _permuted(list)
+"""The control: a model that answers differently here reacts to being given a copy, and not to the order."""
+REVERSED = _permuted(lambda items: items[::-1])
+ROTATED = (_permuted(lambda items: items[1:] + items[:1]), _permuted(lambda items: items[2:] + items[:2]))
+"""With REVERSED, these put each of up to four items first."""
+CANONICAL = SetOrder(lambda items: frozenset(sorted(items, key=hash)))
+"""Plain frozensets whose order does not depend on how they were built."""
+
+
+def behaviour_of(answer: Any, channel: str) -> Hashable:
+    """Return a key for the alternatives of a step that ignores their order, and any order of packets that is lost
+    on a channel with this rule."""
+
+    def packets_of(step: Step) -> Hashable:
+        if channel == "unordered":
+            return frozenset(Counter(map(freeze, step.packets)).items())
+        return freeze(tuple(sorted(step.packets, key=lambda packet: packet.to)))
+
+    return frozenset(
+        (freeze(step._replace(packets=(), name="")), packets_of(step)) if isinstance(step, Step) else freeze(step)
+        for step in answer
+    )

@@ -1,0 +1,279 @@
+"""Finds the variables outside its states that a model can change, and saves and restores their values.
+
+These are the attributes of the model and of its classes, and the globals, closures and default arguments of its
+functions, with everything that they hold. Libraries are not entered.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import ChainMap, OrderedDict, UserDict, UserList, deque
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from enum import Enum
+from functools import cached_property, partial
+from types import BuiltinMethodType, CellType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
+from typing import Any, NamedTuple
+
+from precede.models import Model
+
+from ..identity import ATOMS, slots_of
+
+_WRAPPED = {
+    MethodType: ("__func__", "__self__"),
+    BuiltinMethodType: ("__self__",),
+    property: ("fget",),
+    cached_property: ("func",),
+    staticmethod: ("__func__",),
+    classmethod: ("__func__",),
+    partial: ("func", "args", "keywords"),
+}
+_MISSING = object()
+
+
+class Variable(NamedTuple):
+    """A container or namespace. `read` returns a shallow copy, which equals `live` until something changes."""
+
+    path: str
+    live: Any
+    read: Callable[[], Any]
+    write: Callable[[Any], object]
+
+
+class Snapshot:
+    """The values that a model's variables have now. `size` is their number of items."""
+
+    def __init__(self, model: Model) -> None:
+        self._variables = list(_Finder(model).variables())
+        self._live = [variable.live for variable in self._variables]
+        self._saved = [variable.read() for variable in self._variables]
+        self.size = sum(map(len, self._saved))
+
+    def is_current(self) -> bool:
+        """Return whether all variables still have the saved values."""
+        return _equal(self._live, self._saved)
+
+    def changed_paths(self) -> list[str]:
+        """Return the names of the variables that have changed, such as `self.seen`."""
+        paths = []
+        for variable, saved in self._changed():
+            if variable.path.endswith((".", " ")):  # a namespace
+                now = variable.read()
+                names = (name for name in now | saved if now.get(name, _MISSING) is not saved.get(name, _MISSING))
+                paths += [variable.path + name for name in names]
+            else:
+                paths.append(variable.path)
+        return paths
+
+    def restore(self) -> None:
+        """Give all variables their saved values."""
+        for variable, saved in self._changed():
+            variable.write(saved)
+
+    @contextmanager
+    def restored(self) -> Iterator[None]:
+        """Give all variables their saved values inside the block, and their present ones after it."""
+        present = [(variable, variable.read()) for variable, _ in self._changed()]
+        try:
+            self.restore()
+            yield
+        finally:
+            self.restore()
+            for variable, value in present:
+                variable.write(value)
+
+    def _changed(self) -> list[tuple[Variable, Any]]:
+        pairs = zip(self._variables, self._saved, strict=True)
+        return [(variable, saved) for variable, saved in pairs if not _equal(variable.live, saved)]
+
+
+class _Finder:
+    """Walks from a model to everything that its code can name."""
+
+    def __init__(self, model: Model) -> None:
+        self._package = type(model).__module__.partition(".")[0]
+        self._queue: deque[tuple[str, Any]] = deque([("self", model)])
+        self._names: set[str] = set()
+        self._modules: dict[int, dict[str, Any]] = {}
+
+    def variables(self) -> Iterator[Variable]:
+        seen: dict[int, Any] = {}
+        while self._queue:
+            while self._queue:
+                path, value = self._queue.popleft()
+                if type(value) not in ATOMS and id(value) not in seen:
+                    seen[id(value)] = value
+                    yield from self._visit(path, value)
+            self._queue += [
+                (f"the global {name}", value)
+                for namespace in self._modules.values()
+                for name, value in _select(namespace, self._names).items()
+                if type(value) not in ATOMS and id(value) not in seen
+            ]
+        for namespace in self._modules.values():
+            yield _globals(namespace, self._names)
+
+    def _visit(self, path: str, value: Any) -> Iterator[Variable]:
+        kind = type(value)
+        if kind in _WRAPPED:
+            self._queue += [(path, getattr(value, name)) for name in _WRAPPED[kind]]
+        elif kind is FunctionType:
+            yield from self._visit_function(value)
+        elif kind is CellType:
+            yield _attributes(path, value, {"cell_contents": CellType.cell_contents})
+            with suppress(ValueError):
+                self._queue.append((path, value.cell_contents))
+        elif isinstance(value, ModuleType):
+            if self._is_own(value.__name__):
+                self._modules[id(vars(value))] = vars(value)
+        elif isinstance(value, type):
+            if self._is_own(value.__module__):
+                yield from self._visit_class(value)
+        else:
+            yield from self._visit_items(path, value)
+            yield from self._visit_attributes(path, value)
+
+    def _visit_function(self, function: FunctionType) -> Iterator[Variable]:
+        name = function.__name__
+        self._queue += [(f"{name}.{key}", part) for key, part in vars(function).items()]
+        if not self._is_own(function.__globals__.get("__name__", "")):
+            return
+        self._modules[id(function.__globals__)] = function.__globals__
+        self._names.update(_names_in(function.__code__))
+        cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+        self._queue += [(f"the closure variable {free}", cell) for free, cell in cells if not free.startswith("__")]
+        defaults = *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()
+        self._queue += [(f"a default argument of {name}", default) for default in defaults]
+        yield _container(f"{name}.", vars(function))
+
+    def _visit_class(self, cls: type) -> Iterator[Variable]:
+        members = vars(cls)
+        self._queue += [("", base) for base in cls.__bases__]
+        for name, member in members.items():
+            is_generated = name.startswith("_") and (name.endswith("_") or name in _OF_NAMED_TUPLES)
+            if not is_generated or (type(member) is FunctionType and member.__code__.co_filename != "<string>"):
+                self._queue.append((f"{cls.__name__}.{name}", member))
+
+        def write(saved: dict[str, Any]) -> None:
+            for name in members.keys() - saved.keys():
+                type.__delattr__(cls, name)
+            for name, member in saved.items():
+                if members.get(name, _MISSING) is not member:
+                    type.__setattr__(cls, name, member)
+
+        yield Variable(f"{cls.__name__}.", members, members.copy, write)
+
+    def _visit_items(self, path: str, value: Any) -> Iterator[Variable]:
+        if isinstance(value, dict | list | set | deque | bytearray):
+            yield _container(path, value)
+        if isinstance(value, dict | list | set | deque | tuple | frozenset):
+            self._queue += [(path, item) for item in (value.values() if isinstance(value, dict) else value)]
+        elif type(value).__name__ == "ndarray" and value.flags.writeable:
+            yield Variable(path, _Live(partial(_items_of, value)), partial(_items_of, value), partial(_fill, value))
+
+    def _visit_attributes(self, path: str, value: Any) -> Iterator[Variable]:
+        kind = type(value)
+        attributes = vars(value) if kind.__dictoffset__ else {}
+        if "__wrapped__" in attributes:  # such as a function under functools.cache
+            self._queue.append((path, attributes["__wrapped__"]))
+        if not isinstance(value, _NAMESPACES) and not self._is_own(kind.__module__):
+            return
+        self._queue.append(("", kind))
+        if kind.__dictoffset__ and not isinstance(value, Enum):
+            yield _container(f"{path}.", attributes)
+        if slots := slots_of(kind):
+            yield (variable := _attributes(f"{path}.", value, slots))
+            attributes = attributes | variable.read()
+        self._queue += [(f"{path}.{name}", part) for name, part in attributes.items()]
+
+    def _is_own(self, module: str) -> bool:
+        """Return whether a module is the user's code and not a library."""
+        package = module.partition(".")[0]
+        if package == "precede" or package.startswith("namedtuple_"):
+            return False
+        file = getattr(sys.modules.get(module), "__file__", None) or ""
+        is_library = package in sys.stdlib_module_names or "site-packages" in file or "dist-packages" in file
+        return package == self._package or not is_library
+
+
+_NAMESPACES = (Model, SimpleNamespace, UserDict, UserList, ChainMap)
+_OF_NAMED_TUPLES = ("_fields", "_field_defaults")
+
+
+class _Live:
+    """Compares as the value that `read` returns at that moment."""
+
+    def __init__(self, read: Callable[[], Any]) -> None:
+        self._read = read
+
+    def __eq__(self, other: object) -> bool:
+        return bool(self._read() == other)
+
+    __hash__ = None  # type: ignore[assignment]
+
+
+def _container(path: str, value: Any) -> Variable:
+    base: Any = next(base for base in (OrderedDict, dict, list, set, deque, bytearray) if isinstance(value, base))
+
+    def write(saved: Any) -> None:
+        base.clear(value)
+        (base.update if hasattr(base, "update") else base.extend)(value, saved)
+
+    return Variable(path, value, partial(base, value), write)
+
+
+def _globals(namespace: dict[str, Any], names: set[str]) -> Variable:
+    """Return the globals of a module as a variable. Only those that the model names are ever written."""
+
+    def write(saved: dict[str, Any]) -> None:
+        for name in names - saved.keys():
+            namespace.pop(name, None)
+        namespace.update(_select(saved, names))
+
+    return Variable("the global ", namespace, namespace.copy, write)
+
+
+def _attributes(path: str, owner: Any, descriptors: dict[str, Any]) -> Variable:
+    def read() -> dict[str, Any]:
+        values = {}
+        for name, descriptor in descriptors.items():
+            with suppress(AttributeError, ValueError):  # not set
+                values[name] = descriptor.__get__(owner)
+        return values
+
+    def write(saved: dict[str, Any]) -> None:
+        for name in read().keys() - saved.keys():
+            descriptors[name].__delete__(owner)
+        for name, value in saved.items():
+            descriptors[name].__set__(owner, value)
+
+    return Variable(path, _Live(read), read, write)
+
+
+def _items_of(array: Any) -> Any:
+    return array.ravel().tolist()
+
+
+def _fill(array: Any, items: list[Any]) -> None:
+    array.flat = items
+
+
+def _select(namespace: dict[str, Any], names: set[str]) -> dict[str, Any]:
+    return {name: namespace[name] for name in sorted(names & namespace.keys())}
+
+
+def _names_in(code: CodeType) -> Iterator[str]:
+    """Yield the globals and attributes that code names, except those of Python and of label coverage."""
+    yield from (name for name in code.co_names if not name.endswith("__"))
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _names_in(constant)
+        elif isinstance(constant, str) and "globals" in code.co_names:
+            yield constant
+
+
+def _equal(live: Any, saved: Any) -> bool:
+    try:
+        return bool(live == saved)
+    except Exception:  # items are compared only where one was replaced
+        return False
