@@ -6,6 +6,7 @@ import sys
 from contextlib import contextmanager
 from dataclasses import dataclass
 from inspect import signature
+from queue import SimpleQueue
 from typing import NamedTuple
 
 import pytest
@@ -147,22 +148,23 @@ class Signalling(Eager):
     """Raises each signal of `PENDING` in the middle of the search."""
 
     def receive(self, state, packet):
-        while PENDING:
-            signal.raise_signal(PENDING.pop())
+        while not PENDING.empty():
+            signal.raise_signal(PENDING.get())
         return super().receive(state, packet)
 
 
-PENDING = []
+PENDING = SimpleQueue()  # the test for hidden state would refill a list, and so repeat the signal
 
 
 @contextmanager
 def handled(number, handler):
     before = signal.signal(number, handler)
-    PENDING.append(number)
+    PENDING.put(number)
     try:
         yield
     finally:
-        PENDING.clear()
+        while not PENDING.empty():
+            PENDING.get()
         signal.signal(number, before)
 
 
