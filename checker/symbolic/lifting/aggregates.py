@@ -10,11 +10,13 @@ from functools import partial, reduce
 from . import terms as t
 from . import values as v
 from .operators import Operators
+from .preconditions import sortable
 from .sequences import begins_with_variables, flattened, follows_variables, leading_numbers, leaves, position
 from .terms import Term
 from .values import Branch, Many, Outside, Row, Value
 
 MISSING = object()
+COMPARABLE = "the items can be compared with <"
 LAST = t.constant(-1)
 
 
@@ -44,6 +46,8 @@ class Aggregates(Operators):
         if v.is_a(start, tuple, list):
             parts = self.each(items, partial(self.binary, ast.Add, Row(start.kind, ())))
             return self.concatenated(start.kind, (start, flattened(parts)))
+        if not _is_integer(start):
+            raise Outside(f"a sum starts with {v.noun(start)}", "start with a number, () or []")
         sums = (t.total(b.bound, t.ite(b.test, v.number(b.item), t.ZERO)) for b in v.branches(items))
         return reduce(partial(t.arithmetic, "+"), sums, v.number(start))
 
@@ -81,21 +85,30 @@ class Aggregates(Operators):
             return t.arithmetic("-", t.COUNT, self._size(self._len(absent), t.ZERO if other is t.COUNT else t.ONE))
         return size
 
-    def _sorted(self, iterable: Value, /, *, key: Value = None, reverse: Value = None) -> Many:
+    def sort_keys(self, items: Value, key: Value) -> Value:
+        """Return the keys by which Python orders the items. The proof must show that they can be compared."""
+        keys = items if key is None else self.each(items, lambda item: self.call(key, [item], {}))
+        self.need(sortable(keys), COMPARABLE)
+        return keys
+
+    def _sorted(self, iterable: Value, /, *, key: Value = None, reverse: Value = t.FALSE) -> Many:
         """Only an ascending order is remembered. Whatever could depend on a forgotten order is refused."""
         items = self.items(iterable)
-        keys = items if key is None else self.each(items, lambda item: self.call(key, [item], {}))
-        found = tuple(b._replace(ahead=None) for b in v.branches(items))
-        in_order = reverse is None and begins_with_variables(list(v.branches(keys)))
-        ascending = not found or (key is None and reverse is None) or (in_order and begins_with_variables(found))
+        keys, found, forwards = self.sort_keys(items, key), v.unordered_branches(items), v.number(reverse) is t.ZERO
+        in_order = forwards and begins_with_variables(list(v.branches(keys)))
+        ascending = not found or (key is None and forwards) or (in_order and begins_with_variables(found))
         return Many(list, found, ascending=ascending, by_variables=in_order)
 
     def _extreme(self, op: str, /, *args: Value, default: Value = MISSING, key: Value = None) -> Value:
+        if not args or (len(args) > 1 and default is not MISSING):
+            raise Outside(f"{op} gets no argument, or several and a default", "pass one collection")
         for one, size in (args, args[::-1]) if op == "min" and len(args) == 2 and key is None else ():
             if one is t.ONE and isinstance(size, Term) and size in self._counted:
                 return self._size(size, t.ZERO)
         items = self.members(args[0]) if len(args) == 1 else v.pair(*args)
         if isinstance(items, Row) and items.items:
+            if len(items.items) == 1:
+                self.sort_keys(items, key)  # Python computes the key of a single item too
             return reduce(partial(self._better, op, key), map(self.present, items.items))
         if default is MISSING:
             self.need(v.truth(items), f"{op} has at least one item")
@@ -117,6 +130,9 @@ class Aggregates(Operators):
 
     def _best_item(self, op: str, items: Value, key: Value) -> Value:
         keyed = self.each(items, lambda x: v.pair(_comparable(x if key is None else self.call(key, [x], {})), x))
+        self.need(sortable(self.each(keyed, lambda both: both.items[0])), COMPARABLE)
+        if len({_nesting(b.item.items[0]) for b in v.branches(keyed)}) > 1:
+            raise Outside(f"{op} compares tuples of different lengths", "give them one length")
         found = _narrowed(op, list(v.branches(keyed)), lambda b: leading_numbers(b.item.items[0]))
         decided = all(isinstance(x, Term) for b in found for x in leaves(b.item.items[0]))
         best = tuple(b._replace(item=b.item.items[1]) for b in found)
@@ -158,6 +174,10 @@ def _is_sorted(value: Value) -> bool:
 
 def _is_integer(value: Value) -> bool:
     return isinstance(value, Term) and value.sort == t.INT
+
+
+def _nesting(value: Value) -> object:
+    return tuple(map(_nesting, value.items)) if v.is_sequence(value) else None
 
 
 def _comparable(value: Value) -> Value:

@@ -15,6 +15,7 @@ from . import values as v
 from .groups import DEST as DEST
 from .loops import Interpreter
 from .operators import Obligation
+from .preconditions import confusable
 from .shapes import Cell, Shape
 from .solver import valid
 from .terms import INT, PROCESS, RANK, Term
@@ -201,6 +202,8 @@ def _control(run: Interpreter, packets: Value, sent: Row) -> Value:
         if not v.is_a(item, Packet):
             raise Outside(f"send transmits {v.noun(item)}", "transmit one Packet for each destination")
         sender, to, copy, control = item.items
+        if confusable(v.pair(sender, to, copy), v.pair(RANK(ME), RANK(TO), sent)):
+            raise Outside("a packet has a process or a message of another type", "pass the Message on as it was given")
         fits = t.and_(v.equal(sender, RANK(ME)), v.contains(sent.items[2], to), v.equal(copy, sent))
         run.need(t.implies(test, fits), text)
         solution, goes = t.solve(bound, t.and_(test, v.equal(to, RANK(TO))))

@@ -1,26 +1,28 @@
 """The interpreter of expressions."""
 
 from __future__ import annotations
+import __future__
 
 import ast
 import builtins
 import inspect
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
-from types import FunctionType, ModuleType
+from contextlib import contextmanager, suppress
+from types import ClassMethodDescriptorType, FunctionType, MethodDescriptorType, ModuleType
 from typing import Any
 
 from precede.models import Model
 
 from . import terms as t
 from . import values as v
+from .classes import CACHED, is_descriptor, is_plain_enum
 from .library import NOTHING, Library
 from .operators import Slice
+from .preconditions import require_eager
 from .scopes import Closure, Definition, Method, Scope, Spread, assigned, lifted, mentioned
 from .sequences import flattened
 from .shapes import field_names
 from .terms import Term
-from .texts import is_plain_enum
 from .values import Many, Outside, Row, Value
 
 MOST_NODES = 200_000
@@ -71,7 +73,8 @@ class Expressions(Library):
     def value(self, node: ast.expr) -> Value:
         """The value of an expression. Raises Outside."""
         with self.at(node):
-            return self._value(node)
+            require_eager(found := self._value(node))
+            return found
 
     def test(self, node: ast.expr) -> Term:
         """Whether an expression is true."""
@@ -99,9 +102,11 @@ class Expressions(Library):
             case ast.Tuple(parts) | ast.List(parts) | ast.Set(parts):
                 row = self.concatenated(list if isinstance(node, ast.List) else tuple, list(map(self._part, parts)))
                 return self.set_of(row, set) if isinstance(node, ast.Set) else row
-            case ast.Dict(keys, values):
+            case ast.Dict(keys, values) if not assigned([node]):
                 result = Many(dict, ())
                 for key, item in zip(keys, map(self.value, values), strict=True):
+                    if key is None and not v.is_a(item := self.present(item), dict):
+                        raise Outside(f"** is applied to {v.noun(item)}", "put dict(...) around it")
                     more = item if key is None else v.pair(v.pair(self.value(key), item))
                     result = self.updated(result, self.dict_of(more))
                 return result
@@ -110,7 +115,10 @@ class Expressions(Library):
                 return self.sliced(self.present(self.value(owner)), start, stop)
             case ast.Subscript(owner, index):
                 whole = self.present(self.value(owner))
-                return whole if whole in (frozenset, set, tuple, list, dict) else self.item(whole, self.value(index))
+                if any(whole is kind for kind in (frozenset, set, tuple, list, dict)):
+                    self._check_annotation(index)
+                    return whole[Any]
+                return self.item(whole, self.value(index))
             case ast.BinOp(left, op, right):
                 return self.binary(type(op), self.value(left), self.value(right))
             case ast.UnaryOp(ast.Not(), operand):
@@ -133,8 +141,7 @@ class Expressions(Library):
             case ast.DictComp(left, right, loops):
                 return self.dict_of(self._comprehension(loops, lambda: v.pair(self.value(left), self.value(right))))
             case ast.JoinedStr(parts) if not any(getattr(part, "format_spec", None) for part in parts):
-                self.arguments([part.value for part in parts if isinstance(part, ast.FormattedValue)])
-                return v.Formatted()
+                return self.format_values([self.value(x.value) for x in parts if isinstance(x, ast.FormattedValue)])
             case ast.NamedExpr(target, source) if self.scope.testing is self.path:
                 self.assign(target, found := self.kept(source))
                 return found
@@ -159,9 +166,23 @@ class Expressions(Library):
     def closure(self, node: Definition) -> Closure:
         """A lambda or a local function, with its defaults."""
         a = node.args
+        if not self.scope.function.__code__.co_flags & __future__.annotations.compiler_flag:
+            annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(a)]
+            for annotation in filter(None, [*annotations, getattr(node, "returns", None)]):
+                self._check_annotation(annotation)
         defaults = [*zip(reversed([*a.posonlyargs, *a.args]), reversed(a.defaults), strict=False)]
         defaults += [(arg, default) for arg, default in zip(a.kwonlyargs, a.kw_defaults, strict=True) if default]
         return Closure(node, self.scope, {arg.arg: self.value(default) for arg, default in defaults})
+
+    def _check_annotation(self, node: ast.expr) -> None:
+        """Raise Outside unless a type expression reads only global names, and Python evaluates it without an error."""
+        function = self.scope.function
+        local = {*function.__code__.co_varnames, *function.__code__.co_cellvars, *self.scope.local_names}
+        if local.isdisjoint(mentioned(node)) and not any(isinstance(x, ast.Call) for x in ast.walk(node)):
+            with suppress(Exception):
+                eval(ast.unparse(node), function.__globals__, {})
+                return
+        raise Outside(f"the type `{ast.unparse(node)[:60]}` cannot be evaluated", "correct it, or leave it out")
 
     def _either(self, test: Term, yes: Callable[[], Value], no: Callable[[], Value]) -> Value:
         if test.op == "const":
@@ -207,6 +228,8 @@ class Expressions(Library):
             self.scope.variables = before
             return found
 
+        if any(one.is_async for one in loops):
+            raise Outside("a comprehension is asynchronous", "remove `async`")
         outermost, names = self.value(loops[0].iter), frozenset(assigned(one.target for one in loops))
         read = set(mentioned(*(node for one in loops for node in (one.iter, *one.ifs))))
         for level, one in enumerate(loops):
@@ -228,7 +251,10 @@ class Expressions(Library):
             scope = scope.outer
         function = self.scope.function
         if name in function.__code__.co_freevars and function.__closure__:
-            return lifted(function.__closure__[function.__code__.co_freevars.index(name)].cell_contents)
+            try:
+                return lifted(function.__closure__[function.__code__.co_freevars.index(name)].cell_contents)
+            except ValueError:
+                raise Outside(f"{name} has no value", "give it one before") from None
         for names in (function.__globals__, vars(builtins)):
             if name in names:
                 return lifted(names[name])
@@ -244,7 +270,7 @@ class Expressions(Library):
         if isinstance(owner, Row) and name in field_names(owner.kind):
             return owner.items[field_names(owner.kind).index(name)]
         if isinstance(owner, Row | Many) and hasattr(owner.kind, name):
-            if name == "_replace" or not field_names(owner.kind):
+            if name == "_replace" or owner.kind in (tuple, list, range, dict, *v.SETS):
                 return Method(name, owner)
             return self._member(inspect.getattr_static(owner.kind, name), owner, owner.kind)
         plain = isinstance(owner, Model) and type(owner).__getattribute__ is object.__getattribute__
@@ -258,19 +284,28 @@ class Expressions(Library):
 
     def _member(self, member: Any, instance: Value, kind: type) -> Value:
         if type(member) is staticmethod:
-            return member.__func__
-        if type(member) is classmethod:
+            return lifted(member.__func__)
+        if type(member) is classmethod and isinstance(member.__func__, FunctionType):
             return Method(member.__func__, kind)
-        if isinstance(member, FunctionType):
+        if type(member) in (FunctionType, CACHED):
             return member if instance is None else Method(member, instance)
         if type(member) is property and instance is not None:
             return self.call(member.fget, [instance], {})
+        if type(member) in (MethodDescriptorType, ClassMethodDescriptorType) and member.__objclass__ is kind:
+            return member
+        if is_descriptor(member):
+            raise Outside(f"a member of {kind.__name__} is a {type(member).__name__}", "use a method or a property")
         return lifted(member)
 
     def _inherited(self, name: str) -> Value:
         """super().name."""
-        instance = self.variable(self.scope.function.__code__.co_varnames[0])
-        if isinstance(instance, Model) and self.scope.outer is None:
+        code = self.scope.function.__code__
+        instance = self.variable(code.co_varnames[0]) if code.co_argcount else None
+        if (
+            isinstance(instance, Model)
+            and self.scope.outer is None
+            and isinstance(instance, self.variable("__class__"))
+        ):
             bases = type(instance).__mro__
             for base in bases[bases.index(self.variable("__class__")) + 1 :]:
                 if name in vars(base):

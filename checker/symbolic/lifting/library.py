@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import ast
 import dataclasses
+import gc
 import inspect
 import itertools
 import operator
 from collections.abc import Callable
-from functools import cache, partial, reduce
-from types import MethodDescriptorType
+from functools import partial, reduce
+from types import GenericAlias, MethodDescriptorType
 from typing import Any, cast
 
 from precede.models import Step
@@ -17,10 +18,14 @@ from precede.models import Step
 from . import terms as t
 from . import values as v
 from .aggregates import MISSING, Aggregates
-from .scopes import Once, Spread, is_record, lifted
+from .classes import CACHED, FORMATTERS, is_generated, is_record
+from .operators import Slice
+from .preconditions import components, is_string, require_cacheable, require_data, require_hashable, require_one_type
+from .scopes import Once, Spread, lifted
 from .sequences import flattened, nested
 from .shapes import field_names
 from .terms import Term
+from .texts import Member, Text, words_of
 from .values import SETS, Branch, Many, Outside, Row, Value
 
 SET_METHODS = {"union": ast.BitOr, "intersection": ast.BitAnd, "difference": ast.Sub}
@@ -43,11 +48,12 @@ INSTEAD = dict.fromkeys(("Counter", "defaultdict"), "use a dict, and .get(key, d
     "deque": "use a list",
     "deepcopy": "write list(V), or [list(row) for row in M]",
 }
-_CACHED = type(cache(len))
-
-
-class Unnamed:
-    """Stands for the name of any Step; no operation accepts it."""
+KEYWORDS: dict[Any, set[str]] = {
+    max: {"key", "default"}, min: {"key", "default"}, sorted: {"key", "reverse"}, sum: {"start"}, zip: {"strict"},
+    enumerate: {"start"}, itertools.product: {"repeat"}, print: {"sep", "end", "flush"},
+}  # fmt: skip
+"""The keyword arguments that built-in functions may get."""
+STEP_NAME = v.Opaque("the name of a Step")
 
 
 class Library(Aggregates):
@@ -55,18 +61,24 @@ class Library(Aggregates):
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
         """function(*args, **keywords), for a built-in function or a record's class."""
+        if type(function) is GenericAlias:
+            return self.call(function.__origin__, args, keywords)
         if is_record(function):
             given = _bound(function, function.__name__, args, keywords)
             parts = (given[n] if n in given else self._default(function, n) for n in field_names(function))
             return _record(function, tuple(parts))
         if type(function) is MethodDescriptorType and args and v.is_a(args[0], function.__objclass__):
             return self.method(args[0], function.__name__, args[1:], keywords)
-        if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1:
+        if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1 and not keywords:
             get = self.item if isinstance(function, operator.itemgetter) else self._getattr
             got = [get(args[0], lifted(key)) for key in function.__reduce__()[1]]
             return got[0] if len(got) == 1 else v.pair(*got)
-        if type(function) is _CACHED:
-            return self.call(function.__wrapped__, args, keywords)
+        if type(function) is CACHED and function.__wrapped__ in gc.get_referents(function):  # `wraps` may redirect it
+            require_cacheable(function, v.pair(*args, *keywords.values()))
+            result = self.call(function.__wrapped__, args, keywords)
+            if any(isinstance(part, Once) for part in components(result)):
+                raise Outside("an iterator is cached", "return a tuple")
+            return result
         known: dict[Any, Callable[..., Value]] = {
             tuple: lambda x=NOTHING, /: self.items(x), list: lambda x=NOTHING, /: self.items(x, list),
             frozenset: lambda x=NOTHING, /: self.set_of(x), set: lambda x=NOTHING, /: self.set_of(x, set),
@@ -76,12 +88,12 @@ class Library(Aggregates):
             max: partial(self._extreme, "max"), min: partial(self._extreme, "min"),
             abs: lambda x, /: t.arithmetic("max", v.number(x), t.arithmetic("-", t.ZERO, v.number(x))),
             len: self._len, range: self._range, enumerate: self._enumerate, zip: self._zip, map: self._map,
-            sorted: self._sorted, isinstance: self._isinstance, dataclasses.replace: self._replace,
+            sorted: self._sorted, isinstance: self._isinstance, dataclasses.replace: self._replace_dataclass,
             iter: lambda x, /: self.once(self.items(x)), next: self._next, cast: lambda kind, x, /: x,
             filter: self._filter, itertools.chain: lambda *parts: self._chain(v.pair(*map(self.items, parts))),
             vars(itertools.chain)["from_iterable"]: self._chain, vars(dict)["fromkeys"]: self._from_keys,
             itertools.combinations: self._combinations,
-            itertools.product: self._product, print: lambda *args, **keywords: None,
+            itertools.product: self._product, print: self._print,
             sum: self._sum, reduce: lambda *args: self.call(_reduced, list(args), {}), getattr: self._getattr,
             reversed: self._reversed,
             **{kind: partial(_getter, kind) for kind in (operator.itemgetter, operator.attrgetter)},
@@ -95,6 +107,8 @@ class Library(Aggregates):
                 f"{v.noun(function)} is called",
                 INSTEAD.get(v.noun(function), "use comprehensions with max, min, sum, any and all"),
             )
+        if function is not dataclasses.replace and (unknown := keywords.keys() - KEYWORDS.get(function, set())):
+            raise Outside(f"{v.noun(function)} gets the keyword argument {min(unknown)}", "pass arguments by position")
         if function is zip and len(args) == 1 and isinstance(args[0], Spread):
             return self._transposed(args[0].items)
         _bound(found, v.noun(function), args, keywords)
@@ -104,8 +118,40 @@ class Library(Aggregates):
         """owner.name."""
         raise NotImplementedError
 
+    def format_values(self, values: list[Value]) -> v.Formatted:
+        """Return a string that shows the values. A `__repr__` or `__str__` of the user is executed: it may raise."""
+        for value in values:
+            if isinstance(value, Spread | Slice):
+                self.format_values([value.items if isinstance(value, Spread) else value.items()])
+            elif isinstance(value, Many):
+                self.each(value, lambda item: self.format_values([item]))
+            elif isinstance(value, v.Maybe):
+                with self.assuming(value.test):
+                    self.format_values([value.value])
+            elif isinstance(value, Row):
+                self._run_formatters(value.kind, value)
+                self.format_values(list(value.items))
+            elif isinstance(value, str | Text):
+                for word in words_of(value):  # there are finitely many, so Python itself can try them
+                    _try_formatting(word.member if isinstance(word, Member) else word)
+            elif not isinstance(value, v.Formatted) and value is not STEP_NAME:
+                require_data(value, "formatted")
+        return v.Formatted()
+
+    def _run_formatters(self, kind: type, value: Value) -> None:
+        for name in FORMATTERS:
+            method = inspect.getattr_static(kind, name)
+            is_standard = getattr(method, "__objclass__", None) in kind.__mro__ or is_generated(name, method)
+            if not is_standard and not is_string(self.call(method, [value], {})):
+                raise Outside(f"{name} of {kind.__name__} returns no string", "return one")
+
+    def _print(self, *values: Value, sep: Value = "", end: Value = "", flush: Value = None) -> None:
+        if not (is_string(sep) and is_string(end)):
+            raise Outside("sep or end of print is no string", "pass strings")
+        self.format_values([*values, flush])
+
     def _getattr(self, owner: Value, name: Value, /) -> Value:
-        if not isinstance(name, str):
+        if type(name) is not str:
             raise Outside("the name of an attribute is computed", "write owner.name")
         return self.attribute(self.present(owner), name)
 
@@ -191,8 +237,14 @@ class Library(Aggregates):
         return self.once(Many(tuple, tuple(both)))
 
     def _reversed(self, sequence: Value, /) -> Value:
+        sequence = self.present(sequence)
+        is_reversible = v.is_a(sequence, tuple, list, range, dict, v.Keys, object) or v.is_sequence(sequence)
+        if not is_reversible and not isinstance(sequence, Slice):
+            raise Outside(f"reversed is applied to {v.noun(sequence)}", "apply it to a tuple, a list or a range")
         items = self.items(sequence)
-        return self.once(v.pair(*items.items[::-1]) if isinstance(items, Row) else Many(tuple, items.branches))
+        return self.once(
+            v.pair(*items.items[::-1]) if isinstance(items, Row) else Many(tuple, v.unordered_branches(items))
+        )
 
     def _combinations(self, iterable: Value, size: Value, /) -> Value:
         items, whole = self.items(iterable), t.fresh(t.GROUP)
@@ -206,7 +258,7 @@ class Library(Aggregates):
         return self.once(Many(tuple, (Branch((whole,), fits, chosen),)))
 
     def _isinstance(self, value: Value, classes: Value, /) -> Term:
-        kinds = classes.items if isinstance(classes, Row) else (classes,)
+        kinds = classes.items if isinstance(classes, Row) and classes.kind is tuple else (classes,)
         if all(type(kind) is type for kind in kinds):
             if value is None or type(value) is str:
                 return t.constant(isinstance(value, kinds))
@@ -217,6 +269,11 @@ class Library(Aggregates):
             if isinstance(value, Row | Many) and value.kind not in (object, v.Mixed, v.Keys):
                 return t.constant(issubclass(value.kind, kinds))
         raise Outside(f"the type of {v.noun(value)} is tested")
+
+    def _replace_dataclass(self, record: Value, /, **changes: Value) -> Row:
+        if not isinstance(record, Row) or not dataclasses.is_dataclass(record.kind):
+            raise Outside(f"dataclasses.replace is applied to {v.noun(record)}", "use ._replace(...) of a NamedTuple")
+        return self._replace(record, **changes)
 
     def _replace(self, record: Value, /, **changes: Value) -> Row:
         names = field_names(record.kind) if isinstance(record, Row) else ()
@@ -229,23 +286,25 @@ class Library(Aggregates):
         if isinstance(value, str):
             if keywords or set("{}") & set(value.replace("{}", "", sum(not isinstance(x, Spread) for x in args))):
                 raise Outside("this use of format is not understood", "write an f-string")
-            return v.Formatted()
+            return self.format_values(args)
         if name == "_replace" and not args:
             return self._replace(value, **keywords)
+        if keywords or (name not in SET_METHODS and any(isinstance(arg, Spread) for arg in args)):
+            raise Outside(f"the method {name} gets keywords, or an unknown number of arguments", "pass them one by one")
         if name == "count" and len(args) == 1:
             return self._len(Many(tuple, v.where(value, lambda item: v.equal(item, args[0]))))
         if name == "copy" and not args:
             return value
-        if value.kind in SETS and not keywords:
+        if value.kind in SETS:
             if name in SET_METHODS:
                 return reduce(partial(self._combined, SET_METHODS[name]), args, value)
             if name in ("issubset", "issuperset", "isdisjoint") and len(args) == 1:
                 other = self.set_of(args[0])
                 if name == "isdisjoint":
-                    return t.not_(v.truth(self.binary(ast.BitAnd, value, other)))
+                    return t.not_(v.some(value, partial(v.contains, other)))
                 return v.subset(value, other) if name == "issubset" else v.subset(other, value)
-        if value.kind is dict and not keywords:
-            if name == "get" and len(args) in (1, 2) and not isinstance(args[-1], Spread):
+        if value.kind is dict:
+            if name == "get" and len(args) in (1, 2):
                 return v.first_of([*self.lookup(value, args[0]), (t.TRUE, args[1] if args[1:] else None)])
             if name in ("items", "keys", "values") and not args:
                 view = value if name == "items" else self.each(value, lambda item: item.items[name == "values"])
@@ -257,6 +316,8 @@ class Library(Aggregates):
             return self.binary(op, value, self.set_of(other))
         sets = self.each(other.items, self.set_of)
         if op is ast.BitAnd:
+            for branch in sets.branches:
+                require_one_type(value, branch.item)
             return Many(value.kind, v.where(value, lambda x: t.not_(v.some(sets, lambda s: t.not_(v.contains(s, x))))))
         return self.binary(op, value, Many(set, tuple(b for outer in v.branches(sets) for b in nested(outer))))
 
@@ -282,6 +343,7 @@ class Library(Aggregates):
             if v.is_a(value, dict) and name == "update":
                 return self.updated(value, self.dict_of(several))
         if v.is_a(value, dict) and name == "pop" and len(args) in (1, 2):
+            require_hashable(args[0])
             if len(args) == 1:
                 self.need(v.contains(value, args[0]), "the dict has the key")
             return Many(dict, v.where(value, lambda item: t.not_(v.equal(item.items[0], args[0]))))
@@ -290,9 +352,16 @@ class Library(Aggregates):
 
 def _getter(kind: Any, first: Value, /, *more: Value) -> Value:
     keys = [x.data if isinstance(x, Term) and x.op == "const" else x for x in (first, *more)]
-    if not all(isinstance(key, str if kind is operator.attrgetter else int | str) for key in keys):
+    if not all(type(key) in ((str,) if kind is operator.attrgetter else (int, str)) for key in keys):
         raise Outside(f"{kind.__name__} gets a computed value", "write a lambda")
     return kind(*keys)
+
+
+def _try_formatting(value: object) -> None:
+    try:
+        repr(value), str(value)
+    except Exception as error:
+        raise Outside(f"formatting a {type(value).__name__} raises {type(error).__name__}", "correct it") from None
 
 
 def _reduced(function: Any, items: Any, result: Any) -> Any:
@@ -304,7 +373,7 @@ def _reduced(function: Any, items: Any, result: Any) -> Any:
 
 def _record(kind: Any, parts: tuple[Value, ...]) -> Row:
     """A record. A Step loses its name, which matters only to the reader of a trace."""
-    return Row(kind, (*parts[:-1], Unnamed) if kind is Step else parts)
+    return Row(kind, (*parts[:-1], STEP_NAME) if kind is Step else parts)
 
 
 def _bound(function: Any, name: str, args: list[Value], keywords: dict[str, Value]) -> dict[str, Value]:

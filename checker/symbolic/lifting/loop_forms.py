@@ -95,9 +95,11 @@ def _by_position(loop: ast.For, scope: Scope) -> ast.For | None:
             [ast.If(_, [*_, ast.Break()] as taken)],
         ) if _uses(i, scope) == 2 and scopes.mentioned(*loop.body).count(buffer) == 1:  # fmt: skip
             is_plain = p not in scopes.assigned(loop.body) and not scopes.jumps(taken[:-1])
+            is_plain = is_plain and scope.is_builtin("enumerate")
             for place, node in enumerate(taken if is_plain else ()):
                 if ast.unparse(node) in (f"del {buffer}[{i}]", f"{buffer}.pop({i})"):
                     loop.target, loop.iter, taken[place] = target, items, _parsed(f"{buffer}.remove({p})", node)
+                    taken.insert(place, _parsed(f"{buffer}[:]", node))  # refuses a set, which has no positions
                     return loop
     return None
 
@@ -121,7 +123,12 @@ def _by_difference(loop: ast.For, after: str, scope: Scope) -> list[ast.stmt]:
     match loop:
         case ast.For(ast.Name(p), ast.Name(ready), _, []):
             found = re.fullmatch(rf"((\w+) (?:-=|= \2 -) (?:set|frozenset))\({ready}\)", after)
-            if found and len({found[2], ready, p}) == 3 and _ignores(loop, [found[2], ready], scope):
+            if (
+                found
+                and scope.is_builtin(found[1].split()[-1])
+                and len({found[2], ready, p}) == 3
+                and _ignores(loop, [found[2], ready], scope)
+            ):
                 loop.body.insert(0, _parsed(f"{found[1]}([{p}])", loop))
                 return [_parsed(f"[*{ready}]", loop), loop]  # an iterator would be used twice, and refused
     return []

@@ -10,6 +10,7 @@ from . import scopes, shapes
 from . import terms as t
 from . import values as v
 from .library import CHANGES
+from .preconditions import components
 from .scopes import YIELDED, Exit
 from .sequences import flattened
 from .statements import Flow, Statements, only_if
@@ -28,7 +29,8 @@ class Interpreter(Statements):
             return super().statement(node)
         changed, read = changed_by(node), scopes.mentioned(node.iter)
         inherited = self.iterators[: self.scope.iterators_before]
-        lazy = [x for x in map(self.scope.variables.get, read) if isinstance(x, v.Transient) and x not in inherited]
+        sources = (x for name in read for x in components(self.scope.variables.get(name)))
+        lazy = [x for x in sources if isinstance(x, v.Transient) and x not in inherited]
         if lazy and any(name in self.scope.variables for name in changed):
             raise Outside("the loop may change what its iterator still reads", "make a tuple of the items before")
         items = self.items(self.value(node.iter))
@@ -94,7 +96,8 @@ class Interpreter(Statements):
             scope.variables |= {n: (Many if v.is_a(before[n], *v.SETS) else Row)(before[n].kind, ()) for n in collected}
             if set(scopes.mentioned(node.iter)) & set(changed):  # Python may read the items while the loop runs
                 items = self.items(self.value(node.iter))
-                if not items.vector and not _is_snapshot(node.iter) and changed_in_place(node):
+                is_stable = v.is_vector(items) or _is_snapshot(node.iter, scope) or not changed_in_place(node)
+                if not is_stable or not isinstance(items, Many):
                     raise Outside("the loop changes what it iterates over", "iterate over a copy with another name")
             turn = _one_branch(items)
             with self.assuming(turn.test, loops=1):
@@ -122,6 +125,8 @@ class Interpreter(Statements):
             if name in summary.understood:
                 self.bind(name, v.mapped(shapes.generic(shape, prefix + name), summary.at_end))
         for name in collected:
+            if not v.is_a(after[name], before[name].kind):
+                raise Outside(f"the loop changes the type of {name}", "keep it as it is at first")
             each = Branch(turn.bound, test, v.mapped(after[name], summary.in_turn), turn.ahead)
             more, old = flattened(replace(items, branches=(each,))), before[name]
             if old.kind in v.SETS:
@@ -156,8 +161,9 @@ def _shapes(known: dict[str, shapes.Shape | None], variables: dict[str, Value]) 
     }
 
 
-def _is_snapshot(node: ast.expr) -> bool:
-    return isinstance(node, ast.Call) and ast.unparse(node.func) in ("list", "tuple", "sorted", "frozenset")
+def _is_snapshot(node: ast.expr, scope: scopes.Scope) -> bool:
+    name = ast.unparse(node.func) if isinstance(node, ast.Call) else ""
+    return name in ("list", "tuple", "sorted", "frozenset") and scope.is_builtin(name)
 
 
 def changed_in_place(*code: ast.AST) -> list[str]:

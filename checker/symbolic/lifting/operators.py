@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from . import terms as t
 from . import values as v
+from .preconditions import require_data, require_eager, require_hashable, require_one_type
 from .queues import Choices
 from .scopes import Once
 from .sequences import begins_with_variables, last_item, leaves
@@ -90,6 +91,7 @@ class Operators:
 
     def once(self, items: Value) -> Once:
         """An iterator over these items."""
+        require_eager(items)
         self.iterators.append(Once(items, self.depth))
         return self.iterators[-1]
 
@@ -118,14 +120,21 @@ class Operators:
 
     def set_of(self, value: Value, kind: Any = frozenset) -> Many:
         """frozenset(value), or set(value)."""
-        return Many(kind, tuple(v.branches(self.members(value))))
+        found = v.unordered_branches(self.members(value))
+        for branch in found:
+            require_hashable(branch.item)
+        return Many(kind, found)
 
     def dict_of(self, value: Value) -> Many:
         """dict(value)."""
         if isinstance(value, Many) and value.kind is dict:
             return value
+        if isinstance(value, v.Maybe):
+            return self.dict_of(self.present(value))
         found = self.members(value)
-        pairs = tuple(b._replace(item=v.pair(*self.unpacked(b.item, 2))) for b in v.branches(found))
+        if hasattr(found.kind, "keys"):
+            raise Outside(f"{v.noun(found)} has the attribute keys, and is made into a dict", "pass a plain tuple")
+        pairs = tuple(self._key_and_value(branch) for branch in v.unordered_branches(found))
         if isinstance(found, Many):
             if len(pairs) == 1 and pairs[0].bound == pairs[0].item.items[:1] and pairs[0].bound[0].sort == t.BOOL:
                 return Many(dict, pairs, distinct=True)  # a value for False and one for True, which may be steps
@@ -138,8 +147,15 @@ class Operators:
             result = self.updated(result, Many(dict, (one,)))
         return result
 
+    def _key_and_value(self, branch: Branch) -> Branch:
+        with self.assuming(branch.test):
+            key, value = self.unpacked(branch.item, 2)
+        require_hashable(key)
+        return branch._replace(item=v.pair(key, value))
+
     def updated(self, old: Many, new: Many) -> Many:
         """{**old, **new}."""
+        require_one_type(self.set_of(old), self.set_of(new))
         both = Many(dict, (*v.branches(new), *v.where(old, lambda item: t.not_(v.contains(new, item.items[0])))))
         return without_repeats(both, self.need) if any(b.bound for b in both.branches) else both
 
@@ -184,6 +200,7 @@ class Operators:
 
     def lookup(self, mapping: Many, key: Value) -> list[tuple[Term, Value]]:
         """The cases in which a dict has the key, each with the value."""
+        require_hashable(key)
         return [(test, item.items[1]) for test, item in v.matching(mapping, lambda item: v.equal(item.items[0], key))]
 
     def item(self, value: Value, index: Value) -> Value:
@@ -285,6 +302,7 @@ class Operators:
             if op is ast.BitXor:
                 return self.binary(ast.BitOr, self.binary(ast.Sub, a, b), self.binary(ast.Sub, b, a))
             if op is ast.BitAnd:
+                require_one_type(a, b)
                 return Many(a.kind, v.where(a, lambda item: v.contains(b, item)))
             if op is ast.Sub:
                 return Many(a.kind, v.where(a, lambda item: t.not_(v.contains(b, item))))
@@ -309,7 +327,13 @@ class Operators:
             return t.not_(self.compared(opposite[op], a, b))
         if op in (ast.Gt, ast.GtE):
             return self.compared(ast.Lt if op is ast.Gt else ast.LtE, b, a)
+        if op is not ast.Is:
+            require_data(v.pair(a, None if op is ast.In else b), "compared")
         if op is ast.In:
+            if v.is_a(b := self.present(b), dict, v.Keys, v.Mixed, *SETS):
+                require_hashable(self.set_of(a) if v.is_a(a, set) and b.kind in SETS else a)
+            elif v.is_a(b, object) and v.is_sequence(a) and len(a.items) == 2:  # dict.items() looks the key up
+                require_hashable(a.items[0])
             return t.constant(a in b) if type(a) is type(b) is str else v.contains(self.members(b), a)
         if op is ast.Is and not any(x is None or isinstance(x, Member) for x in (a, b)):
             raise Outside("`is` compares with something other than None or a member of an Enum", "write ==")

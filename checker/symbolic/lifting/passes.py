@@ -127,7 +127,7 @@ class _Pass:
         found = variables.unknown_items(first.kind, name)
         with suppress(Outside):
             if kinds := [shapes.shape_of(b.item) for x in (first, tried) for b in v.branches(x)]:
-                item = shapes.generic(reduce(shapes.join, kinds), f"{name}.item")
+                item = shapes.generic(reduce(shapes.join, kinds), f"{name}.item", found.branches[0].bound)
                 return replace(found, branches=(found.branches[0]._replace(item=item),))
         return found
 
@@ -193,7 +193,8 @@ class _Pass:
         """The items of a branch that no turn takes out. `kept` says that of one turn and of the item of `own`."""
         entry = self.entry
         with self.interpreter.assuming(branch.test):
-            item = list(shapes.cells(shapes.shape_of(own.item), branch.item, f"{name}.item", self.interpreter.need))
+            shape, position = shapes.shape_of(own.item), own.test.data.axes
+            item = list(shapes.cells(shape, branch.item, f"{name}.item", self.interpreter.need, position))
         kept = self._in_turn(t.expand(kept, {own.test.data: t.TRUE} | {cell.symbol: cell.value for cell in item}))
         stays = t.forall(entry.bound, t.implies(entry.test, kept))
         if branch.ahead and branch.ahead == entry.ahead:  # usually a turn takes out its own entry only

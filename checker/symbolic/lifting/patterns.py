@@ -47,6 +47,15 @@ def _item(whole: ast.expr, index: int) -> ast.expr:
     return ast.Subscript(whole, _constant(index), ast.Load())
 
 
+def _is_instance(subject: Any, kind: Any, positional: int, keywords: tuple[str, ...]) -> bool:
+    """Test a class pattern, as code that is executed symbolically. Python raises TypeError for a repeated field."""
+    if not isinstance(subject, (kind,)):
+        return False
+    assert not positional or isinstance(kind.__match_args__, tuple)
+    assert not positional or not any(name in kind.__match_args__[:positional] for name in keywords)
+    return True
+
+
 def _test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.stmt]) -> ast.expr:
     """Whether the subject fits. The assignments that follow if it does are added to `bindings`."""
     match pattern:
@@ -67,5 +76,5 @@ def _test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.stmt]) -> 
         case ast.MatchClass(kind, parts, names, named):
             fields = [*(_item(call(getattr, kind, "__match_args__"), i) for i in range(len(parts))), *names]
             items = [_test(x, call(getattr, subject, n), bindings) for n, x in zip(fields, parts + named, strict=True)]
-            return ast.BoolOp(ast.And(), [call(isinstance, subject, kind), *items])
+            return ast.BoolOp(ast.And(), [call(_is_instance, subject, kind, len(parts), tuple(names)), *items])
     raise _OtherPattern

@@ -30,6 +30,7 @@ from .algorithm import (
 )  # fmt: skip
 from .loops import Interpreter
 from .operators import Obligation
+from .preconditions import confusable
 from .queues import Choice, Choices
 from .shapes import Cell, Fields, Fixed, Shape
 from .statements import Flow
@@ -259,7 +260,7 @@ def _process(value: Value, role: str) -> Term:
 
 
 def _identity(value: Value) -> tuple[Term, Term]:
-    if not v.is_a(value, Message):
+    if not v.is_a(value, Message) or confusable(value, message(ME, NUMBER)):
         raise Outside(f"{v.noun(value)} stands in the place of a message", "pass the Message on as it was given")
     return _process(value.items[0], "the sender of a message"), v.number(value.items[1])
 

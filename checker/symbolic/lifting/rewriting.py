@@ -33,9 +33,10 @@ def _instead_of(node: ast.AST) -> Iterator[ast.stmt]:
             yield ast.If(ast.Name(name, ast.Load()), otherwise, [])
         case ast.While(
             ast.Compare(ast.Name(k) as start, [ast.Lt() | ast.LtE() as op], [stop]),
-            [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(1))], [],
+            [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(int(1)))], [],
         ) if k == counted and _only_counts(k, stop, body):  # fmt: skip
             stop = ast.BinOp(stop, ast.Add(), ast.Constant(int(isinstance(op, ast.LtE))))
+            yield ast.Assert(ast.UnaryOp(ast.Not(), call(isinstance, start, bool)))  # `range` would make it an int
             yield assignment(name, call(range, start, stop))
             yield ast.For(target, ast.Name(name, ast.Load()), body, [])
         case ast.Expr(
@@ -46,6 +47,7 @@ def _instead_of(node: ast.AST) -> Iterator[ast.stmt]:
             )
         ) if ast.unparse(first) in ("set()", "[]", "{}"):
             made = ast.Assign([ast.Subscript(whole, key, ast.Store())], first)
+            yield ast.Assert(call(isinstance, whole, dict))
             yield ast.If(ast.Compare(key, [ast.NotIn()], [whole]), [made], [])
             yield ast.Expr(ast.Call(ast.Attribute(ast.Subscript(whole, key, ast.Load()), how, ast.Load()), args, []))
 
@@ -71,5 +73,7 @@ def _only_counts(counter: str, stop: ast.expr, body: list[ast.stmt]) -> bool:
     changed = {re.split(r"\W", ast.unparse(n))[0] for n in written}
     limit = {n.id for n in ast.walk(stop) if isinstance(n, ast.Name)}
     plain = all(ast.unparse(n.func) == "len" for n in ast.walk(stop) if isinstance(n, ast.Call))
+    plain = plain and not any(isinstance(n, ast.NamedExpr) for n in ast.walk(stop))
+    changed |= {n.name for n in inside if isinstance(n, ast.FunctionDef)}
     skips = any(isinstance(n, ast.Continue) for n in inside)
     return plain and not skips and counter not in limit and changed.isdisjoint({counter, *limit})

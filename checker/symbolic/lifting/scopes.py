@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import ast
-import linecache
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field, fields, is_dataclass
-from functools import lru_cache
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
 from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
@@ -14,13 +12,14 @@ from precede.models import Model
 
 from . import terms as t
 from . import values as v
-from .rewriting import simplified
+from .classes import is_plain_enum, is_record
 from .shapes import field_names
+from .sources import Definition as Definition
+from .sources import definition_of as definition_of
 from .terms import Term
-from .texts import Member, is_plain_enum
+from .texts import Member
 from .values import Many, Outside, Row, Transient, Value
 
-Definition = ast.FunctionDef | ast.Lambda
 YIELDED = "<yielded>"
 """The hidden variable in which a generator function collects its items."""
 
@@ -44,6 +43,11 @@ class Scope:
     """For how many levels of nesting each result so far is certainly a new collection."""
     testing: Term | None = None
     """While the test of an `if` or a `while` is evaluated, the condition under which that statement runs."""
+
+    def is_builtin(self, name: str) -> bool:
+        """Return whether no variable hides the built-in of this name."""
+        hidden = name in self.local_names or name in self.function.__code__.co_freevars
+        return not hidden and (self.outer.is_builtin(name) if self.outer else name not in self.function.__globals__)
 
 
 class Exit(NamedTuple):
@@ -89,26 +93,6 @@ class Spread(Transient):
     noun = "an unknown number of arguments"
 
 
-@lru_cache(maxsize=64)
-def _definitions(source: str) -> list[Definition]:
-    return [node for node in dict.fromkeys(ast.walk(simplified(ast.parse(source)))) if isinstance(node, Definition)]
-
-
-def definition_of(function: FunctionType) -> Definition:
-    """The syntax tree of a function. Raises Outside where its source is not found."""
-    code = function.__code__
-    linecache.checkcache(code.co_filename)
-    found = [
-        node
-        for node in _definitions("".join(linecache.getlines(code.co_filename)))
-        if getattr(node, "name", "<lambda>") == code.co_name
-        and min(n.lineno for n in (node, *getattr(node, "decorator_list", ()))) == code.co_firstlineno
-    ]
-    if len(found) != 1:
-        raise Outside(f"the source of {code.co_name} is not found", "define it with `def` in a file")
-    return found[0]
-
-
 def own_nodes(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
     """All nodes, without the insides of local functions and comprehensions."""
     for node in nodes:
@@ -122,6 +106,17 @@ def assigned(nodes: Iterable[ast.AST]) -> list[str]:
     found = list(own_nodes(nodes))
     names = [n.id for n in found if isinstance(n, ast.Name) and not isinstance(n.ctx, ast.Load)]
     return names + [n.name for n in found if isinstance(n, ast.FunctionDef)]
+
+
+def local_names(body: Sequence[ast.AST]) -> list[str]:
+    """Return the local variables of a function body, also those that only unsupported or dead code binds."""
+    names = assigned(body)
+    for node in own_nodes(body):
+        if isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
+            names += [inner.target.id for inner in ast.walk(node) if isinstance(inner, ast.NamedExpr)]
+        elif name := getattr(node, "asname", None) or getattr(node, "name", None) or getattr(node, "rest", None):
+            names.append(name.partition(".")[0])  # import, class, except, case
+    return names
 
 
 def jumps(nodes: Iterable[ast.AST]) -> bool:
@@ -151,31 +146,6 @@ def mutable_depth(value: Value) -> int:
     items = value.items if isinstance(value, Row) else [b.item for b in value.branches]
     inner = max((mutable_depth(item.items[1] if value.kind is dict else item) for item in items), default=0)
     return inner + 1 if inner or value.kind in (list, set, dict, object, v.Mixed, v.Keys) else 0
-
-
-def is_record(kind: Any) -> bool:
-    """Whether this is a named tuple or a dataclass. Raises Outside where it does more than hold its fields."""
-    if not isinstance(kind, type) or not (is_dataclass(kind) or (issubclass(kind, tuple) and hasattr(kind, "_fields"))):
-        return False
-    names = field_names(kind)
-    for base in (base for base in kind.__mro__ if base not in (tuple, object)):
-        for name, member in vars(base).items():
-            code = getattr(getattr(member, "__func__", member), "__code__", None)
-            generated = code and code.co_filename.endswith(("<string>", "dataclasses.py", _COLLECTIONS))
-            special = name.startswith("__") or name == "_replace"
-            if special and name not in _HARMLESS and (code or callable(member)) and not generated:
-                raise Outside(f"{kind.__name__} defines {name}", "use a plain NamedTuple, and functions")
-            if name in names and "_fields" not in vars(base) and "__dataclass_fields__" not in vars(base):
-                raise Outside(f"{kind.__name__} hides its field {name}", "use a plain NamedTuple, and functions")
-    if is_dataclass(kind):
-        options = vars(kind).get("__dataclass_params__")
-        if not (options and options.frozen and options.eq and all(f.init and f.compare for f in fields(kind))):
-            raise Outside(f"{kind.__name__} is no plain frozen dataclass", "use a NamedTuple")
-    return True
-
-
-_COLLECTIONS = Exit._replace.__code__.co_filename
-_HARMLESS = ("__repr__", "__str__", "__annotate__", "__annotate_func__")
 
 
 def lifted(value: Any) -> Value:

@@ -14,6 +14,7 @@ from . import terms as t
 from . import values as v
 from .expressions import Expressions
 from .library import CHANGES, NOTHING
+from .preconditions import components, require_eager
 from .scopes import YIELDED, Closure, Definition, Exit, Method, Scope, Spread
 from .solver import valid
 from .terms import Term
@@ -71,7 +72,7 @@ class Statements(Expressions):
             raise Outside(f"a function calls itself {MOST_RECURSIVE_CALLS} times or more", "write it without recursion")
         if len(self._calls) >= MOST_CALLS:
             raise Outside(f"calls are nested more than {MOST_CALLS} deep", "write it without recursion")
-        scope = Scope(function, given, frozenset([*given, *scopes.assigned(body), YIELDED]), outer)
+        scope = Scope(function, given, frozenset([*given, *scopes.local_names(body), YIELDED]), outer)
         scope.captured = frozenset(scopes.mentioned(*(n for n in everything if isinstance(n, Definition))))
         scope.iterators_before = len(self.iterators)
         if generates := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in scopes.own_nodes(body)):
@@ -83,7 +84,9 @@ class Statements(Expressions):
                 if not exits:
                     raise Outside("the function always raises an error", "let it return a value")
                 result = v.first_of([(one.test, one.value) for one in exits])
-                if isinstance(result, Closure) or (len(exits) > 1 and isinstance(result, v.Transient)):
+                if any(isinstance(x, Closure) for x in components(result)) or (
+                    len(exits) > 1 and isinstance(result, v.Transient)
+                ):
                     raise Outside(f"{v.noun(result)} is returned", "return numbers, tuples and sets")
                 scope.variables = {}  # they are those of the last branch: a local function must not read them later
                 self._last_new = 0 if generates else scope.returns_new
@@ -105,7 +108,7 @@ class Statements(Expressions):
     def statement(self, node: ast.stmt) -> Flow:
         """Run one statement."""
         match node:
-            case ast.Pass() | ast.Expr(ast.Constant()) | ast.AnnAssign(value=None):
+            case ast.Pass() | ast.Expr(ast.Constant()) | ast.AnnAssign(ast.Name(), value=None):
                 pass
             case ast.Return(source):
                 result = source and self.value(source)
@@ -132,7 +135,9 @@ class Statements(Expressions):
                 return t.FALSE, []
             case ast.FunctionDef(name=name, decorator_list=[]):
                 self.bind(name, self.closure(node))
-            case ast.Assign([target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [key], [])):
+            case ast.Assign([target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [key], [])) if (
+                not scopes.assigned([key])
+            ):
                 whole, index = self.value(owner), self.value(key)
                 self._change(owner, self.changed(whole, "pop", [index]), None)
                 self.assign(target, self.item(whole, index))
@@ -282,7 +287,7 @@ class Statements(Expressions):
                 star = next((i for i, part in enumerate(parts) if isinstance(part, ast.Starred)), None)
                 for part, item in zip(parts, self.unpacked(value, len(parts), star), strict=True):
                     self.assign(part.value if isinstance(part, ast.Starred) else part, item)
-            case ast.Subscript(owner, index):
+            case ast.Subscript(owner, index) if not scopes.assigned([owner, index]):
                 self._change(owner, self.with_item(self.value(owner), self.value(index), value), fresh)
             case _:
                 raise Outside(f"`{ast.unparse(target)}` is assigned", "assign to names, or to items of lists and dicts")
@@ -296,6 +301,7 @@ class Statements(Expressions):
 
     def _change(self, target: ast.expr, value: Value, fresh: int | None) -> None:
         """Change the collection `target` in place; so many levels of what is put into it are new collections."""
+        require_eager(value)
         name, depth = scopes.root_of(target)
         if name is None or self.scope.owned.get(name, 0) <= depth or name in self.scope.captured:
             raise Outside(

@@ -15,18 +15,18 @@ from dataclasses import replace
 from functools import partial
 from itertools import product
 
-from precede.models import Model, Signal
+from precede.models import Model
 
 from . import scopes, shapes, variables
 from . import terms as t
 from . import values as v
 from .algorithm import CONTROL, FIXED, ME, NUMBER, SENDER, STATE, located
 from .loop_forms import body_with_test, normalised
+from .loop_results import LOCAL, MARK, ResultLists
 from .loops import changed_by, changed_in_place
 from .paths import Path, every_path
 from .protocol import FROM, SIGNAL, TURN, Handler, MethodRun, Move, Protocol, moves_of, widen
 from .queues import Choices
-from .scopes import Once
 from .solver import valid
 from .statements import GOES_ON, Flow
 from .turn import ONE_ENTRY, Turn
@@ -34,12 +34,16 @@ from .values import Branch, Many, Outside, Value
 from .variables import Place, parts, recast, symbols_in, with_parts
 
 Loop = ast.While | ast.For
-BEFORE, LOCAL, MARK = "before", "loop variable ", "loop result "
+BEFORE = "before"
 OUTER = {x: t.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
 """What a turn calls the variables of the call in which its loop runs."""
 STAY = "the other entries that the inner loop will handle stay as they are"
 IN_STATE = "let the loop use only what the method stores in the state afterwards"
-IN_ORDER = "append each message or packet to one list, and put that list into the Step"
+MAX_WIDENINGS = 8
+
+
+class _Widened(Exception):
+    """An iteration gives a variable a wider shape than was assumed, so the loop must be translated again."""
 
 
 class Call(Path):
@@ -118,6 +122,9 @@ class _Cut:
         self.run.choices, self.state = Choices([ME]), shapes.generic(found.state, STATE)
         self.probes: dict[Place, Value] = {}
         """For the parts that may have a home, any values of their types."""
+        self.shapes: dict[Place, shapes.Shape] = {}
+        """The shapes of the probes. They are widened until they cover the result of every iteration."""
+        self.results = ResultLists()
         self.lists: dict[Place, Many] = {}
         """For the parts that collect results, any earlier results."""
         self.homes: dict[Place, Place] = {}
@@ -129,6 +136,13 @@ class _Cut:
     def lifted(self, call: Callable[[Callable[[Call, Loop], None]], Call]) -> tuple[Handler, MethodRun]:
         """The turns as the moves of a handler, with the interpreter that has their obligations."""
         self.fields = dict(parts(self.state))
+        for _ in range(MAX_WIDENINGS):
+            with suppress(_Widened):
+                return self._translate(call)
+        raise Outside("a value grows deeper in each turn of the loop", shapes.STORABLE)
+
+    def _translate(self, call: Callable[[Callable[[Call, Loop], None]], Call]) -> tuple[Handler, MethodRun]:
+        self.homes, self.run.choices = {}, Choices([ME])
         self._find_homes(_only_move(call(self._probe)).state)
         shape = self.found.state
         try:
@@ -148,7 +162,9 @@ class _Cut:
         for formula, text, place in last.obligations:
             if any(s.name.startswith((LOCAL, MARK)) for s in formula.symbols):
                 raise Outside(f"the code after a loop relies on this: {text}", "move it into the loop").at(place)
-        packets, delivered = (_by_turn(one, len(self.turns)) for one in (result.packets, result.delivered))
+        packets, delivered = (
+            self.results.by_iteration(one, len(self.turns)) for one in (result.packets, result.delivered)
+        )
         self.handler.moves = list(map(self._move, self.turns, packets, delivered))
         for choice in self.run.choices.made.values() if self.run.choices else ():
             if _closed(choice.formula) is not choice.formula:
@@ -174,7 +190,8 @@ class _Cut:
                 self.lists[at] = variables.unknown_items(part.kind, f"{MARK}{at}")
             elif part not in FIXED:
                 with suppress(Outside):
-                    if symbols_in(probe := variables.arbitrary(part, f"{LOCAL}{at}")):
+                    shape = self.shapes.setdefault(at, variables.shape_of(part))
+                    if symbols_in(probe := variables.arbitrary(part, f"{LOCAL}{at}", shape)):
                         self.probes[at] = probe
         call.put(self.probes)
 
@@ -198,7 +215,9 @@ class _Cut:
         tested = scopes.mentioned(node.test) if isinstance(node, ast.While) else ()
         flags = {at: x for at, x in numbers.items() if x in (t.TRUE, t.FALSE) and at[0] in set(tested) - lasting}
         kept = {*lasting, *(str(at[0]) for at, x in first.items() if at in numbers or _is_empty_set(x))}
-        gone = [*(n for n in changed_by(node) if n not in kept), *(n for n, x in before.items() if type(x) is Once)]
+        gone = [name for name in changed_by(node) if name not in kept]
+        for iterator in call.iterators:
+            iterator.spent = True  # each iteration would read it from its beginning
         unknown: dict[Place, Value] = {(n,): Outside(f"{n} is carried from turn to turn", IN_STATE) for n in gone}
         start = {at: recast(self.fields[home], first[at]) for at, home in self.homes.items()}
         any_values = {at: t.fresh(x.sort) if isinstance(x, t.Term) else x for at, x in self.probes.items()}
@@ -231,15 +250,25 @@ class _Cut:
             return turn
 
         self.turns = list(every_path(take))
+        self._widen_probes()
         scope.variables, scope.owned = before, {n: min(depth, 1) * (n in lasting) for n, depth in owned.items()}
         call.put(self.probes | self._results(first) | unknown)
+
+    def _widen_probes(self) -> None:
+        """Raise _Widened unless the code in and after the loop was executed for all values that an iteration leaves."""
+        before = dict(self.shapes)
+        for turn, (at, probe) in product(self.turns, self.probes.items()):
+            if at in turn.results:
+                self.shapes[at] = shapes.join(self.shapes[at], variables.shape_of(recast(turn.results[at], probe)))
+        if self.shapes != before:
+            raise _Widened
 
     def _results(self, first: dict[Place, Value]) -> dict[Place, Value]:
         """The lists after every kind of turn has happened, twice over: the marks then show any change of order."""
         found: dict[Place, Value] = {}
         for at, start in self.lists.items():
             added = [variables.appended(start, turn.results[at]) for turn in self.turns]
-            more = [variables.marked(b, f"{MARK}{i}") for i, some in enumerate(added * 2) for b in some]
+            more = [self.results.abstract(b, i) for i, some in enumerate(added * 2) for b in some]
             found[at] = Many(start.kind, (*v.branches(first[at]), *more), ordered=True) if more else first[at]
         for turn, (at, part) in product(self.turns, first.items()):
             value: Value = turn.results.get(at, part)
@@ -298,23 +327,6 @@ def _has_same_contents(field: Value, value: Value) -> bool:
         return False
     first, second = (shapes.cells(shape, one, LOCAL, lambda *_: None) for one in both)
     return all(valid(t.implies(a.present, t.eq(a.value, b.value))) for a, b in zip(first, second, strict=True))
-
-
-def _by_turn(results: Value, count: int) -> list[Many]:
-    """The packets or the messages of the Step, sorted by the kind of turn that adds them."""
-    found, order = [list[Branch]() for _ in range(2 * count)], []
-    for branch in v.branches(results):
-        own = [x for x in t.conjuncts(branch.test) if x.op == "apply" and x.data.name.removeprefix(MARK).isdigit()][:1]
-        rest = t.and_(*(x for x in t.conjuncts(branch.test) if x not in own))
-        if any(s.name.startswith((MARK, LOCAL)) for s in symbols_in(v.pair(rest, branch.item))):
-            raise Outside("what the step transmits or delivers depends on several turns of the loop", IN_ORDER)
-        number = int(own[0].data.name.removeprefix(MARK)) if own else -1
-        order += [] if v.is_a(branch.item, Signal) else [number if branch.ahead or not own else -2]
-        if own:
-            found[number].append(Branch(tuple(x for x in branch.bound if x not in own[0].args), rest, branch.item))
-    if order != sorted(order) or -2 in order:
-        raise Outside("the results of the loop are put into another order", IN_ORDER)
-    return [Many(tuple, tuple(some)) for some in found[:count]]
 
 
 def _closed(term: t.Term) -> t.Term:

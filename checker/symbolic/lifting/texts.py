@@ -34,12 +34,6 @@ class Member(str):
         return f"{type(self.member).__name__}.{self.member.name}"
 
 
-def is_plain_enum(kind: object) -> bool:
-    """Whether this is an Enum whose members are only names: not also numbers or texts, and without operators."""
-    operators = {"__eq__", "__ne__", "__bool__", "__len__", "__contains__"}
-    return isinstance(kind, type) and kind.__bases__ == (Enum,) and operators.isdisjoint(vars(kind))
-
-
 @dataclass(frozen=True)
 class Text:
     """The first of the `words` whose test holds. The last word needs no test."""

@@ -80,8 +80,7 @@ class Turn(Path):
     def _best_item(self, op: str, items: Value, key: Value) -> Value:
         if self.depth or not _are_entries(items):
             return super()._best_item(op, items, key)
-        if key is not None:
-            self.each(items, lambda item: self.call(key, [item], {}))  # it must raise no error
+        self.sort_keys(items, key)
         return self._any_of(items)
 
     def sliced(self, value: Value, start: Term | None, stop: Term | None) -> Value:
@@ -108,7 +107,7 @@ class Turn(Path):
             case ast.Assign(
                 [target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [] | [ast.Constant(0)] as at, [])
             ):
-                items = self.value(owner)
+                items, _ = self.value(owner), self.arguments(at)  # the pattern also matches 0.0
                 if not self.depth and v.is_a(items, list) and _are_entries(items) and not (at and items.ordered):
                     self._change(owner, self.changed(items, "remove", [entry := self._any_of(items)]), None)
                     self.assign(target, entry)

@@ -94,6 +94,13 @@ class Transient:
     noun = "a function"
 
 
+class Opaque:
+    """A value that code may only pass on. Not even a test for None is translated."""
+
+    def __init__(self, description: str) -> None:
+        self.__name__ = description
+
+
 class Formatted(Transient):
     """A text with values put into it. It can only become the name of a step."""
 
@@ -203,6 +210,11 @@ def branches(value: Value) -> Iterator[Branch]:
     raise Outside(f"{noun(value)} is used as a collection")
 
 
+def unordered_branches(value: Value) -> tuple[Branch, ...]:
+    """Return the branches of a collection without their order, for an operation that does not preserve it."""
+    return tuple(branch._replace(ahead=None) for branch in branches(value))
+
+
 def where(value: Value, keep: Callable[[Value], Term]) -> tuple[Branch, ...]:
     """The branches of a collection, with only the items that pass a test."""
     narrowed = (b._replace(test=t.and_(b.test, keep(b.item))) for b in branches(value))
@@ -246,6 +258,8 @@ def truth(value: Value) -> Term:
 
 def optional(value: Value) -> tuple[Term, Value]:
     """When the value is not None, and what it is then."""
+    if isinstance(value, Opaque):
+        raise Outside(f"{noun(value)} is compared with None", "only pass it on")
     if isinstance(value, Truth):
         raise Outside("a value of varying type is compared with None", "give `and` and `or` truth values")
     return (value.test, value.value) if isinstance(value, Maybe) else (t.constant(value is not None), value)

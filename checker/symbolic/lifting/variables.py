@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from types import SimpleNamespace
 
 from precede.models import Message, Packet, Signal
 
 from . import shapes
 from . import terms as t
 from . import values as v
+from .preconditions import confusable
 from .solver import valid
 from .terms import Symbol
 from .values import Branch, Many, Outside, Row, Value
 
 Place = tuple[str | int, ...]
 """The name of a variable, and the way to one of its parts through nested records."""
-UNKNOWN = SimpleNamespace(__name__="a result of an earlier turn")
+UNKNOWN = v.Opaque("a result of an earlier turn")
 """An item that no operation accepts."""
 
 
@@ -72,11 +72,16 @@ def recast(value: Value, model: Value) -> Value:
     return Many(model.kind, found, distinct=distinct and len(found) == 1, ordered=ordered, ascending=model.ascending)
 
 
-def arbitrary(model: Value, name: str) -> Value:
-    """Any value that is built like `model`. A sequence has no entry twice. Raises Outside."""
-    is_sequence = v.is_a(model, tuple, list) and isinstance(model, Many) and not model.vector
-    stored = replace(model, kind=tuple if model.ordered else set, ascending=False) if is_sequence else model
-    return recast(shapes.generic(shapes.shape_of(stored), name), model)
+def shape_of(value: Value) -> shapes.Shape:
+    """Return the shape of a loop variable. A sequence counts as a queue, or as a set if its order is unknown."""
+    if v.is_a(value, tuple, list) and isinstance(value, Many) and not value.vector:
+        value = replace(value, kind=tuple if value.ordered else set, ascending=False)
+    return shapes.shape_of(value)
+
+
+def arbitrary(model: Value, name: str, shape: shapes.Shape | None = None) -> Value:
+    """Return any value like `model`, or of a wider `shape`. A sequence has no entry twice. Raises Outside."""
+    return recast(shapes.generic(shape or shape_of(model), name), model)
 
 
 def has_type_of(value: Value, model: Value) -> bool:
@@ -131,7 +136,7 @@ def kept_and_added(before: Many, after: Value) -> tuple[t.Term, list[Branch]]:
         test, item = v.substitute(v.pair(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
         earlier = t.or_(*(t.exists(own.bound, x) for x in kept), *(b.test for b in added))
         is_same = item is own.item or (UNKNOWN not in (item, own.item) and valid(v.equal(item, own.item)))
-        if not is_same or not valid(t.not_(t.and_(earlier, test))):
+        if not is_same or confusable(item, own.item) or not valid(t.not_(t.and_(earlier, test))):
             raise error
         kept.append(test)
     return t.or_(*kept), added

@@ -1,0 +1,139 @@
+"""Conditions on the types of operands, without which a built-in operation raises an error or loses a type."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import fields
+from itertools import combinations_with_replacement, product
+from types import BuiltinFunctionType, FunctionType
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from precede.models import Model
+
+from . import terms as t
+from . import values as v
+from .scopes import Closure, Once, mutable_depth
+from .terms import Term
+from .texts import Member, Text, words_of
+from .values import SETS, Many, Outside, Row, Value
+
+_cached_arguments: WeakKeyDictionary[Any, dict[object, Row]] = WeakKeyDictionary()
+"""For each cached function, one argument list of each type signature. Like the cache, it outlives a call."""
+
+
+def components(value: Value) -> Iterator[Value]:
+    """Yield the value and all values inside it."""
+    yield value
+    for part in _children(value):
+        yield from components(part)
+
+
+def _children(value: Value) -> tuple[Value, ...]:
+    if isinstance(value, Many):
+        return tuple(branch.item for branch in value.branches)
+    return value.items if isinstance(value, Row) else (value.value,) if isinstance(value, v.Maybe) else ()
+
+
+def is_string(value: Value) -> bool:
+    """Return whether the value is always a `str`."""
+    if isinstance(value, str | Text):
+        return not any(isinstance(word, Member) for word in words_of(value))
+    return isinstance(value, v.Formatted)
+
+
+def require_data(value: Value, use: str) -> None:
+    """Raise Outside if the value contains an object whose operators are unknown. `use` is a participle."""
+    for part in components(value):
+        if not (part is None or isinstance(part, Term | Row | Many | v.Maybe | str | Text)):
+            raise Outside(f"{v.noun(part)} is {use}", "use numbers, strings, tuples and sets")
+
+
+def require_hashable(value: Value) -> None:
+    """Raise Outside unless the value can be an item of a set or the key of a dict."""
+    require_data(value, "hashed")
+    if mutable_depth(value):
+        raise Outside(f"{v.noun(value)} is hashed, and is or contains a list, set or dict", "use tuples and frozensets")
+
+
+def require_eager(value: Value) -> None:
+    """Raise Outside if a collection holds an iterator or a local function: these read variables at a later time."""
+    for part in components(value) if isinstance(value, Row | Many) else ():
+        if isinstance(part, Once | Closure):
+            raise Outside(f"{part.noun} is kept in a collection", "keep numbers, tuples and sets there")
+
+
+def confusable(a: Value, b: Value) -> bool:
+    """Return whether the values may be equal though their types differ, as 1 and True, or two named tuples."""
+    a, b = (x.value if isinstance(x, v.Maybe) else x for x in (a, b))
+    if isinstance(a, Term) and isinstance(b, Term):
+        return a.sort != b.sort
+    if not (isinstance(a, Row | Many) and isinstance(b, Row | Many)) or _family(a) is not _family(b):
+        return False
+    if isinstance(a, Row) and isinstance(b, Row):
+        return len(a.items) == len(b.items) and (a.kind is not b.kind or any(map(confusable, a.items, b.items)))
+    return a.kind is not b.kind or any(confusable(x, y) for x, y in product(_children(a), _children(b)))
+
+
+def _family(value: Row | Many) -> Any:
+    return tuple if issubclass(value.kind, tuple) else set if value.kind in SETS else value.kind
+
+
+def require_one_type(a: Many, b: Many) -> None:
+    """Raise Outside if it matters which of two equal items of these collections Python keeps."""
+    for x, y in product(_children(a), _children(b)):
+        if confusable(x, y):
+            raise Outside(f"{v.noun(x)} may replace an equal value of another type", "give all items or keys one type")
+
+
+def require_cacheable(function: Any, arguments: Row) -> None:
+    """Raise Outside unless a cached function returns for these arguments what it would return without its cache."""
+    for argument in arguments.items:
+        if isinstance(argument, FunctionType | BuiltinFunctionType):
+            continue
+        if not isinstance(argument, Model):
+            require_hashable(argument)
+        elif not vars(argument).keys() <= {field.name for field in fields(argument) if field.compare}:
+            raise Outside("a cache ignores an attribute of the model", "remove the cache, or declare a field")
+    earlier = _cached_arguments.setdefault(function, {})
+    earlier[tuple(getattr(x, "kind", None) or getattr(x, "sort", None) for x in components(arguments))] = arguments
+    if any(confusable(arguments, other) for other in earlier.values()):
+        raise Outside(f"the cache of {function.__name__} may confuse equal values of two types", "remove the cache")
+
+
+def sortable(items: Value) -> Term:
+    """Return a condition under which comparing any two items of the collection with `<` raises no error."""
+    found = list(items.branches if isinstance(items, Many) else v.branches(items))
+    conditions = []
+    for i, j in combinations_with_replacement(range(len(found)), 2):
+        a, b = found[i].opened(), found[j].opened()
+        two = t.and_(a.test, b.test, t.not_(t.same(a.bound, b.bound)) if i == j else t.TRUE)
+        conditions.append(t.forall(a.bound + b.bound, t.implies(two, _orderable(a.item, b.item))))
+    return t.and_(*conditions)
+
+
+def _orderable(a: Value, b: Value) -> Term:
+    """Return a condition under which `a < b` raises no error."""
+    if isinstance(a, v.Maybe) or isinstance(b, v.Maybe):
+        (has_a, a), (has_b, b) = v.optional(a), v.optional(b)
+        return t.and_(has_a, has_b, _orderable(a, b))
+    if not (isinstance(a, Row | Many) and isinstance(b, Row | Many)):
+        return t.constant((isinstance(a, Term) and isinstance(b, Term)) or (is_string(a) and is_string(b)))
+    family = _family(a)
+    has_order = family in (tuple, list, set) or getattr(getattr(family, "__dataclass_params__", None), "order", False)
+    if family is not _family(b) or not has_order:
+        return t.FALSE
+    if family is set:
+        return t.TRUE
+    if isinstance(a, Row) and isinstance(b, Row):
+        rest = t.TRUE
+        for x, y in reversed(list(zip(a.items, b.items, strict=False))):
+            rest = _at_first_difference(x, y, rest)
+        return rest
+    return t.not_(v.some(a, lambda x: v.some(b, lambda y: t.not_(_at_first_difference(x, y, t.TRUE)))))
+
+
+def _at_first_difference(x: Value, y: Value, rest: Term) -> Term:
+    """Python orders two sequences by their first unequal items; `rest` is the condition for those after x and y."""
+    here = _orderable(x, y)
+    return rest if here is rest else t.ite(v.equal(x, y), rest, here)

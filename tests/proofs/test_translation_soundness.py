@@ -1,0 +1,163 @@
+"""Programs that a careless symbolic executor would translate wrongly. No test here relies on runs of a protocol."""
+
+import runpy
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from cpython_comparison import compare_function, compare_model, load
+from precede.checker.loading import load_model
+from precede.checker.symbolic.lifting import terms as f
+from precede.checker.symbolic.lifting.algorithm import CONTROL, NUMBER, lift
+from precede.checker.symbolic.lifting.looping import lift_with_loops
+from precede.checker.symbolic.lifting.loops import Interpreter
+from precede.checker.symbolic.lifting.solver import valid
+from precede.checker.symbolic.lifting.values import Outside
+from python_programs import LOOPS, MODEL, PRELUDE, function_source
+
+CASES = Path(__file__).parent.parent / "cases" / "prove"
+WRONG_MODELS = {
+    "a3_replace_namedtuple": "dataclasses.replace is applied to a Local",
+    "a5_reversed_set": "reversed is applied to a frozenset",
+    "a7_clock_dataclasses": "Local defines __post_init__",
+    "a8_descriptor_field": "the field V of Local is a descriptor",
+    "a10_generator_in_tuple": "an iterator is kept in a collection",
+    "b2_pairs_after_loop": "the state after the loop depends on its list of results",
+    "b4_reversed_batch": "another order",
+    "b5_stale_filter": "depends on several",
+    "b8_mode_after_loop": "changed again after the loop",
+}
+
+
+@pytest.mark.parametrize("name", WRONG_MODELS)
+def test_a_wrong_model_is_refused_at_its_line(name):
+    model = load_model(f"{CASES / name}.py:M").model
+    with pytest.raises(Outside, match=rf"{name}.py, line \d+: .*{WRONG_MODELS[name]}"):
+        lift(model) if model.direct else lift_with_loops(model, model.load)
+
+
+def test_the_formulas_of_a_cached_method_reset_the_stamp_at_message_256():
+    cells = lift(load_model(f"{CASES}/a1_cached_method.py:M").model).send.cells
+    (stamp,) = (cell.value for cell in cells if cell.symbol.name == CONTROL)
+    assert [valid(f.implies(f.eq(NUMBER, f.constant(x)), f.eq(stamp, f.ZERO))) for x in (255, 256)] == [False, True]
+
+
+@pytest.mark.parametrize("loader", [lambda x: runpy.run_path(x)["M"](), lambda x: load_model(f"{x}:M").model])
+@pytest.mark.parametrize("edit", ["V[k - 1] + 1,", "(V[k - 1] + 1) % 2560,", "(("])
+def test_a_source_that_changed_after_loading_is_refused(tmp_path, loader, edit):
+    path, correct = tmp_path / "mine.py", (CASES / "d0_correct.py").read_text()
+    path.write_text(correct.replace("V[k - 1] + 1,", "(V[k - 1] + 1) % 256,"))
+    lift(model := loader(str(path)))
+    path.write_text(correct.replace("V[k - 1] + 1,", edit))
+    with pytest.raises(Outside, match="differs from the loaded code"):
+        lift(model)
+
+
+def test_a_function_whose_assertions_pytest_rewrites_is_accepted():
+    def positive(x):
+        assert x > 0
+
+    (run := Interpreter()).call(positive, [NUMBER], {})
+    assert [one.formula for one in run.obligations] == [f.lt(f.ZERO, NUMBER)]
+
+
+def test_a_function_that_a_notebook_compiles_apart_from_its_imports_is_accepted():
+    definition = "\ndef code(x): return operator.add(x, 1)"
+    code = load("import operator" + definition, definition, operator=__import__("operator")).code
+    assert Interpreter().call(code, [f.ZERO], {}) is f.ONE
+
+
+REFUSED = {
+    "L = [[]]\nL.setdefault(0, []).clear()": "is compared with a number",
+    "return {[i]}": "is hashed",
+    "return {}.get([i])": "is hashed",
+    "return [i] in frozenset()": "is hashed",
+    "return cached(list(V))": "is hashed",
+    "return cached((i, t)), cached(Pair(i, t))": "may confuse",
+    "return {Pair(i, t)} & {(i, t)}": "another type",
+    "return {1: 0, True: 1}": "another type",
+    "return {**Q[:1]}": r"\*\* is applied",
+    "return max(i, j, default=0)": "several and a default",
+    "return sum(D, True)": "a sum starts with",
+    "return sorted(D, reverse=None)": "None is used as a number",
+    "return reversed(x for x in V)": "reversed is applied to an iterator",
+    "return bool(value=i)": "keyword argument value",
+    "return zip(*M, fill=0)": "keyword argument fill",
+    "return V.count(1, start=2)": "gets keywords",
+    "return isinstance(i, [int])": "is tested",
+    "return isinstance(V, tuple[int])": "is tested",
+    "return tuple[Undefined](V)": "cannot be evaluated",
+    "def g(x: Undefined): pass": "cannot be evaluated",
+    "print(i, sep=1)": "is no string",
+    "return len(V)\nimport len": "len may have no value",
+    "return list(x async for x in V)": "asynchronous",
+    "x, k = 0, 0\nwhile k < n:\n x += V[k]\n k += 1.0\nreturn x": "type float",
+    "A = frozenset()\nfor k in D: A |= {k: 0}.keys()\nreturn A": "changes the type of A",
+    "return Step(0, name=None).name is None": "compared with None",
+    "x = 0\ng = (x + 1 for _ in V) if t else None\nfor y in g: x += y\nreturn x": "its iterator still reads",
+    "out, ok = [], True\nfor k, t in Q:\n if any(a > b for a in out for b in out): ok = False\n out.append(t)\n"
+    "return ok": "depends on the order",
+}
+RAISING = [
+    "return sorted(Record(k) for k in D)",
+    "return sorted([i, None if t > 0 else j])",
+    "return sorted((k, Record(t)) for k, t in S)",
+    "return min([i], key=lambda k: V[k])",
+    "match Pair(i, t) if t > 0 else None:\n case Pair(_, k=1): pass",
+]
+EXACT = [
+    "return tuple(reversed(Q))",
+    "return list(reversed({i: t})), tuple[int, ...](V), sorted(S, reverse=False)",
+    "return dict({(i, j): t} if n else None)",
+    "return sorted((k, Record(k)) for k in D)",
+]
+
+
+@pytest.mark.parametrize("body", REFUSED)
+def test_an_operation_outside_its_precondition_is_refused(body):
+    with pytest.raises(Outside, match=REFUSED[body]):
+        compare_function(function_source(body), Random(0))
+
+
+@pytest.mark.parametrize("body", RAISING)
+def test_an_error_that_depends_on_the_input_is_an_obligation(body):
+    outcomes = compare_function(function_source(body), Random(0))
+    assert outcomes["equal"] and outcomes["error predicted"]
+
+
+@pytest.mark.parametrize("body", EXACT)
+def test_an_operation_within_its_precondition_is_exact(body):
+    assert compare_function(function_source(body), Random(0)) == {"equal": 12}
+
+
+@pytest.mark.parametrize(("definition", "expression", "message"), [
+    ("class C(Pair):\n @classmethod\n def _make(cls, x): return 0", "C(1, 2)._replace(t=0)", "defines _make"),
+    ("class C(Pair):\n __iter__ = None", "tuple(C(1, 2))", "defines __iter__"),
+    ("class C(Pair):\n __len__ = Pair._asdict", "len(C(1, 2))", "defines __len__"),
+    ("Pair.k = Pair.t", "Pair(1, 2).k", "hides its field k"),
+    ("class Meta(type): pass\nclass C(Pair, metaclass=Meta): pass", "C(1, 2)", "has a metaclass"),
+    ("class C(Pair):\n def __str__(self): return self.missing", "f'{C(1, 2)}'", "attribute missing"),
+    ("@dataclass(frozen=True, init=False)\nclass C(Record): pass", "C(1)", "no plain frozen dataclass"),
+    ("class C(dict): pass", "C.fromkeys(())", "is a classmethod_descriptor"),
+    ("from enum import Enum\nclass C(Enum):\n A = 1\n __hash__ = None", "{C.A}", "attribute A"),
+    ("@cache\ndef g(): yield 1", "sum(g()) + sum(g())", "an iterator is cached"),
+])  # fmt: skip
+def test_a_class_or_function_outside_the_whitelist_is_refused(definition, expression, message):
+    code = load(f"{PRELUDE}{definition}\ndef code(): return {expression}\n").code
+    with pytest.raises(Outside, match=message):
+        Interpreter().call(code, [], {})
+
+
+def test_a_dataclass_with_slots_order_and_its_own_string_is_accepted():
+    source = function_source("f'{C(x=i)} {Record(i)} {Pair(i, t)}'\nreturn sorted(C(x=k) for k in D)")
+    record = "@dataclass(frozen=True, slots=True, order=True, kw_only=True)\nclass C:\n x: int\n"
+    source = source.replace("def code", record + " def __str__(self): return f'{self.x}'\ndef code")
+    assert compare_function(source, Random(0)) == {"equal": 12}
+
+
+def test_a_loop_may_give_a_variable_a_wider_shape():
+    loop = LOOPS[0].format("buffer -= {p}; out.append(p.message); extra = 'c'").replace("\n", "\n" + " " * 8)
+    before = "'a' if packet.to > 2 else 'b'"
+    source = MODEL.format(first="'a'", before=before, loop=loop, after="", stored="extra", delivered="out")
+    assert compare_model(PRELUDE + source, Random(0)) == {"equal": 3}
