@@ -54,7 +54,7 @@ def write_queries(queries: Iterable[Query], folder: Path) -> list[Path]:
     for number, query in enumerate(queries, 1):
         slug = "-".join(re.findall("[a-z0-9]+", query.name.lower()))[:60].rstrip("-")
         texts[folder / f"{number:04}-{slug}.smt2"] = (
-            f"{HEADER}{_comment(query.name)}\n(set-logic ALL)\n(set-info :status {STATUS[query.verdict]})\n"
+            f"{HEADER}{_comment(query.name)}\n(set-logic UFNIA)\n(set-info :status {STATUS[query.verdict]})\n"
             f"{query.render()}\n(check-sat)\n"
         )
     try:
@@ -103,7 +103,9 @@ def _render_formulas(condition: Condition) -> str:
     solver = z3.Solver()
     solver.add(*condition.hypotheses, z3.Not(condition.goal))
     lines = solver.to_smt2().splitlines()
-    return "\n".join(line for line in lines if not line.startswith((";", "(set-info", "(check-sat")))
+    text = "\n".join(line for line in lines if not line.startswith((";", "(set-info", "(check-sat")))
+    # Z3 prints a name such as M' without the quotes that the standard requires.
+    return re.sub(r"\|[^|]*\||([^\s()|']+'[^\s()|]*)", lambda found: f"|{found[1]}|" if found[1] else found[0], text)
 
 
 class _AnnotatedScript(Script):

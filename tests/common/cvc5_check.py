@@ -16,7 +16,7 @@ STRATEGIES = {"unsat": ("enum-inst", "enum-inst-interleave"), "sat": ("finite-mo
 def solve(text, **options):
     """Return sat, unsat or unknown for a script, whose status is hidden from the solver."""
     solver = cvc5.Solver(cvc5.TermManager())
-    for name, value in options.items():
+    for name, value in {"fresh-binders": "true", **options}.items():
         solver.setOption(name, str(value))
     parser = cvc5.InputParser(solver)
     parser.setStringInput(cvc5.InputLanguage.SMT_LIB_2_6, re.sub(r"\(set-info :status \w+\)", "", text), "condition")

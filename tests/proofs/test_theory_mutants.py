@@ -1,0 +1,115 @@
+"""Some mutants for every theory of the automatic prover; `.ci/run` runs them all. Each must be killed by a
+counterexample to a verification condition: a solver that gives up fails the test."""
+
+import inspect
+import sys
+from typing import NamedTuple
+
+import pytest
+from test_own_event_clocks import Stamps
+
+from mutant_verdicts import KILLED, PROVED, UNDECIDED, verdict_on
+from precede.checker.question import ask
+from precede.checker.symbolic.induction import theorem
+from precede.checker.symbolic.induction.approach import Approach
+from precede.checker.symbolic.induction.approaches import ByDifferences, ByNetwork, ByPasts, ByWeakPasts, approaches
+from precede.checker.symbolic.induction.conditions import Conditions
+from precede.checker.symbolic.induction.event_clocks import ByEvents, EventConditions
+from precede.checker.symbolic.induction.moment_conditions import MomentConditions
+from precede.checker.symbolic.induction.moment_proof import MomentProof
+from precede.checker.symbolic.induction.network_conditions import NetworkConditions
+from precede.checker.symbolic.induction.outcome import Outcome
+from precede.checker.symbolic.induction.weak_conditions import WeakConditions
+from precede.checker.symbolic.lifting.algorithm import lift
+from precede.checker.symbolic.lifting.differences import with_rebuilt_values
+from precede.checker.symbolic.lifting.looping import lift_with_loops
+from precede.checker.symbolic.lifting.prompt import lift_prompt
+from precede.checker.symbolic.lifting.protocol import lift_protocol
+from precede.checker.symbolic.long_runs import run_long
+from precede.models.catalog import CATALOG
+from provable_loops import Walrus
+
+
+class Case(NamedTuple):
+    strategy: type
+    model: type
+    options: dict
+    mutations: list
+
+
+CASES = {
+    "clocks": Case(ByPasts, CATALOG["bss"], {}, [
+        ("in_turn and known)", "in_turn)"), ("T[k] <= V[k]", "T[k] < V[k]"), ("V, i, T[i - 1])", "V, j, T[i - 1])"),
+    ]),
+    "event-clocks": Case(ByEvents, Stamps, {}, [
+        ("if all(a[", "if any(a["), ("map(max, a, b)", "a"),
+    ]),
+    "weak-order": Case(ByWeakPasts, CATALOG["chains-two"], {"properties": ["C-KS-L8", "Delivery"]}, [
+        ("if any(t > known", "if all(t > known"), ("t > known", "t >= known"),
+    ]),
+    "network": Case(ByNetwork, CATALOG["synchronous"], {"readings": ["KS-27b"], "channel": "unordered"}, [
+        ("return None  # s1", "pass"), ("awaited = message.dests if", "awaited = awaited - message.dests if"),
+    ]),
+    "loops": Case(ByNetwork, Walrus, {}, [
+        ("if deliverable(p, clock)]", "if p.control[p.sender - 1] == clock[p.sender - 1] + 1]"),
+        ("map(max, clock, packet.control)", "map(min, clock, packet.control)"),
+    ]),
+    "differences": Case(ByDifferences, CATALOG["differential-clocks"], {"properties": ["CausalOrder"]}, [
+        ("or any(T[k] > V[k]", "or all(T[k] > V[k]"), ("LU = with_component(LU, i, c)  # d3 LU", "pass"),
+    ]),
+    "ghost-counters": Case(MomentProof, CATALOG["sa"], {"settings": ["K=1"]}, [
+        ("return None  # d1", "pass"), ("DELIV = counted(DELIV, i)  # d2 count", "pass"),
+    ]),
+}  # fmt: skip
+
+
+def conditions_of(question, way):
+    """Return the conditions of a model in the theory, and under the plan, with which `way` proved the original."""
+    model, bounds = question.calls.model, question.bounds
+    match way:
+        case ByWeakPasts():
+            return WeakConditions(lift(model), bounds, way.weak.plan, Outcome(question, 1).names)
+        case MomentProof():
+            return MomentConditions(lift_prompt(model, bounds.dests), bounds)
+        case ByDifferences():
+            _, protocol = with_rebuilt_values(model, lift_protocol(model, bounds.dests), bounds.dests, bounds.channel)
+            return NetworkConditions(protocol, bounds)
+        case ByNetwork():
+            translate = lift_with_loops if way.lifted.loops else lift_protocol
+            return NetworkConditions(translate(model, bounds.dests), bounds)
+    return (EventConditions if isinstance(way, ByEvents) else Conditions)(lift(model), bounds)
+
+
+def prove_original(case):
+    found = Outcome(ask(case.model, sends=2, **case.options), 1)
+    way = next(way for way in approaches(found.question, (), lambda text: None) if type(way) is case.strategy)
+    found.proved, found.invariant = theorem._Attempt(found, (), 1, None, way.tick)._induction(way, way.samples())
+    assert found.verdict == "proved", found.reasons
+    return way, found
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", CASES)
+def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
+    case = CASES[name]
+    way, found = prove_original(case)
+    assert verdict_on(conditions_of(found.question, way), found.names, found) == PROVED
+    source = inspect.getsource(sys.modules[case.model.__module__]).replace("from .", "from precede.models.")
+    for number, (old, new) in enumerate(case.mutations):
+        (file := tmp_path / f"mutant{number}.py").write_text(source.replace(old, new))
+        question = ask(f"{file}:{case.model.__name__}", **case.options)
+        assert run_long(question.calls, question.properties, effort=20).violation, f"no bug: {old} -> {new}"
+        assert verdict_on(conditions_of(question, way), found.names, found) == KILLED, f"{old} -> {new}"
+
+
+@pytest.mark.sweep
+def test_a_solver_that_gives_up_kills_nothing():
+    way, found = prove_original(CASES["clocks"])
+    assert verdict_on(conditions_of(found.question, way), found.names, found, attempts=()) == UNDECIDED
+
+
+def test_every_proof_strategy_has_mutants():
+    def below(base):
+        return {cls for child in base.__subclasses__() for cls in (child, *below(child))}
+
+    assert {case.strategy for case in CASES.values()} == below(Approach)
