@@ -14,9 +14,9 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from precede.checker.api import Checked, check
+    from precede.checker.api.model_check import Checked, check
+    from precede.checker.api.proof import Theorem, prove
     from precede.checker.bounds import Bounds
-    from precede.checker.proving import Theorem, prove
     from precede.checker.trace import read_trace
     from precede.checker.version import VERSION as __version__
 
@@ -24,11 +24,11 @@ __all__ = ["Bounds", "Checked", "Theorem", "__version__", "check", "prove", "rea
 
 _PLACES = {
     "Bounds": ("bounds", "Bounds"),
-    "Checked": ("api", "Checked"),
-    "Theorem": ("proving", "Theorem"),
+    "Checked": ("api.model_check", "Checked"),
+    "Theorem": ("api.proof", "Theorem"),
     "__version__": ("version", "VERSION"),
-    "check": ("api", "check"),
-    "prove": ("proving", "prove"),
+    "check": ("api.model_check", "check"),
+    "prove": ("api.proof", "prove"),
     "read_trace": ("trace", "read_trace"),
 }
 

@@ -15,18 +15,18 @@ import click
 
 from precede.models import Model
 
-from .answer import answer
-from .cli.check import check as command
-from .cli.check_modes import DIRECTED, SIZES, Z3, Mode, mode_of
-from .cli.options import Seconds, Size
-from .engine.limits import Limits, signals_passed_on
-from .errors import UsageError
-from .programs.model import program_of
-from .question import DEFAULT_RUNS, DEFAULT_STEPS, SENDS_BEFORE_SILENCE, Question, Search, ask
-from .result import Result
+from ..answer import answer
+from ..cli.check import check as command
+from ..cli.check_modes import DIRECTED, SIZES, Z3, Mode, mode_of
+from ..cli.options import Seconds, Size
+from ..engine.limits import Limits, signals_passed_on
+from ..errors import UsageError
+from ..programs.model import program_of
+from ..question import DEFAULT_RUNS, DEFAULT_STEPS, SENDS_BEFORE_SILENCE, Question, Search, ask
+from ..result import Result
 
 if TYPE_CHECKING:
-    from .trace import Trace
+    from ..trace import Trace
 
 Property = str | Callable[..., bool]
 
@@ -167,7 +167,7 @@ def check(
             lines = [*said.result_lines(verbose), *said.run_lines()]
             found = Checked.of(lines, said.result, said.result.as_json(), said.trace)
     if trace is not None and found.trace is not None:
-        from .trace import write_trace
+        from ..trace import write_trace
 
         write_trace(found.trace, str(trace))
     return found
@@ -203,16 +203,16 @@ def _require_type(keyword: str, value: Any, kind: click.ParamType[Any]) -> None:
 
 
 def _silences(question: Question, later: int) -> Checked:
-    from .analyses.silence import measure_silence
-    from .analyses.silence_report import silence_json, silence_lines
+    from ..analyses.silence import measure_silence
+    from ..analyses.silence_report import silence_json, silence_lines
 
     found = measure_silence(question.calls, later, question.limits)
     return Checked.of(silence_lines(question, found), found, silence_json(question, found), found.trace)
 
 
 def _measured(question: Question) -> Checked:
-    from .analyses.sizes import measure_sizes
-    from .analyses.sizes_report import run_to_largest, size_lines, sizes_json
+    from ..analyses.sizes import measure_sizes
+    from ..analyses.sizes_report import run_to_largest, size_lines, sizes_json
 
     measured = measure_sizes(question.calls, question.bounds, limits=question.limits)
     trace = run_to_largest(question, measured)
@@ -221,8 +221,8 @@ def _measured(question: Question) -> Checked:
 
 
 def _searched_by_z3(question: Question, steps: int, sends: int | None, seconds: float | None) -> Checked:
-    from .symbolic.bounded_answer import BoundedAnswer
-    from .symbolic.bounded_search import search_steps
+    from ..symbolic.bounded_answer import BoundedAnswer
+    from ..symbolic.bounded_search import search_steps
 
     result = search_steps(question, steps, sends, seconds, lambda text: None)
     if result.stopped == "an interrupt":  # this search has caught the KeyboardInterrupt
@@ -232,14 +232,14 @@ def _searched_by_z3(question: Question, steps: int, sends: int | None, seconds: 
 
 
 def _sought(question: Question, runs: int, seed: int, seconds: float | None) -> Checked:
-    from .seeking.found import lines, seek
+    from ..seeking.found import lines, seek
 
     result = seek(question.calls.loaded, question.bounds, question.properties, runs=runs, seed=seed, seconds=seconds)
     return Checked.of([*lines(result), *_run_lines(result.shortest)], result, result.as_json(), result.shortest)
 
 
 def _run_lines(trace: Trace | None) -> list[str]:
-    from .trace.text import show_run
+    from ..trace.text import show_run
 
     return [] if trace is None else ["", show_run(trace, differences=True)]
 

@@ -9,12 +9,12 @@ from typing import Any
 
 from precede.models import Model
 
-from .api import Checked, Property, several
-from .errors import UsageError
-from .question import ask
-from .symbolic.induction.theorem import hints_of, prove_model
-from .symbolic.smtlib import prepare_folder, write_queries
-from .trace import write_trace
+from ..errors import UsageError
+from ..question import ask
+from ..symbolic.induction.theorem import hints_of, prove_model
+from ..symbolic.smtlib import prepare_folder, write_queries
+from ..trace import write_trace
+from .model_check import Checked, Property, several
 
 
 class Theorem(Checked):

@@ -1,0 +1,21 @@
+"""The Python API: one module for each job, with its options, its dispatcher and its result.
+
+The commands build the same options and print the same results. Nothing here prints, exits or imports Click.
+"""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from .model_check import Checked, Property, check, several
+
+__all__ = ["Checked", "Property", "check", "several"]
+
+
+def __getattr__(name: str) -> Any:
+    """Load a public name on first use, so that one job does not import the others."""
+    if name not in __all__:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module(".model_check", __name__), name)
