@@ -87,10 +87,32 @@ class Snapshot:
         return [(variable, saved) for variable, saved in pairs if not _equal(variable.live, saved)]
 
 
+@contextmanager
+def isolate_caches(model: Model) -> Iterator[None]:
+    """Keep values that the block passes to a model out of its later results, even if the model memoises functions.
+
+    Caches are keyed by `==`, so a stand-in for a number would otherwise be returned for the number itself.
+    """
+    finder = _Finder(model, enters_built_in=True)
+    saved = [(variable, variable.read()) for variable in finder.variables()]
+    for clear in finder.cache_clearers:
+        clear()
+    try:
+        yield
+    finally:
+        for clear in finder.cache_clearers:
+            clear()
+        for variable, value in saved:
+            if not _equal(variable.live, value):
+                variable.write(value)
+
+
 class _Finder:
     """Walks from a model to everything that its code can name."""
 
-    def __init__(self, model: Model) -> None:
+    def __init__(self, model: Model, enters_built_in: bool = False) -> None:
+        self._enters_built_in = enters_built_in
+        self.cache_clearers: list[Callable[[], object]] = []
         self._package = type(model).__module__.partition(".")[0]
         self._queue: deque[tuple[str, Any]] = deque([("self", model)])
         self._names: set[str] = set()
@@ -176,6 +198,8 @@ class _Finder:
         attributes = vars(value) if kind.__dictoffset__ else {}
         if "__wrapped__" in attributes:  # such as a function under functools.cache
             self._queue.append((path, attributes["__wrapped__"]))
+            if hasattr(kind, "cache_clear"):
+                self.cache_clearers.append(value.cache_clear)
         if not isinstance(value, _NAMESPACES) and not self._is_own(kind.__module__):
             return
         self._queue.append(("", kind))
@@ -190,7 +214,7 @@ class _Finder:
         """Return whether a module is the user's code and not a library."""
         package = module.partition(".")[0]
         if package == "precede" or package.startswith("namedtuple_"):
-            return False
+            return self._enters_built_in and module.startswith("precede.models.")
         file = getattr(sys.modules.get(module), "__file__", None) or ""
         is_library = package in sys.stdlib_module_names or "site-packages" in file or "dist-packages" in file
         return package == self._package or not is_library

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 from precede.models import Model, Packet, Signal, State, Step
 
+from ..calls.variables import isolate_caches
 from ..loading.user_code import one_thread
 from ..trace.values import encode
 
@@ -35,10 +36,11 @@ class Blocker(NamedTuple):
 
 def blockers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
     """What makes `packet` wait in `state`; empty where no experiment makes the model take it."""
-    for experiment in (_compared_numbers, _awaited_entries):
-        with suppress(Exception), one_thread:  # a model may fail on values that no run produces
-            if found := experiment(model, state, packet):
-                return sorted(found, key=str)
+    with one_thread, isolate_caches(model):
+        for experiment in (_compared_numbers, _awaited_entries):
+            with suppress(Exception):  # a model may fail on values that no run produces
+                if found := experiment(model, state, packet):
+                    return sorted(found, key=str)
     return []
 
 
