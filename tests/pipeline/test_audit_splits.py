@@ -1,6 +1,7 @@
 """An audit reads the same events with and without Spark, whatever the files are called."""
 
 import shutil
+import sys
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -24,6 +25,9 @@ NAMES = (
     "{}.gz",
     "{}._COPYING_",
     "_k=v/{}",
+    " a\nb .{}",
+    "file:{}",
+    "caf\udce9.{}" if sys.platform == "linux" else "cafe.{}",
 )
 
 
@@ -51,6 +55,28 @@ def test_a_folder_includes_hidden_logs_but_no_metadata(tmp_path, name):
     assert audit(tmp_path)["exit_code"] == 0
     shutil.copy(BAD, tmp_path / name)
     assert audit(tmp_path)["exit_code"] == 12
+
+
+def test_a_link_to_logs_that_are_not_read_is_no_part_of_a_holds(tmp_path):
+    logs, other = tmp_path / "logs", tmp_path / "other"
+    for folder, log in ((logs / "run", GOOD), (other, BAD)):
+        folder.mkdir(parents=True)
+        shutil.copy(log, folder)
+    (logs / "latest").symlink_to("run")
+    assert audit(logs)["exit_code"] == 0
+    for name, target, says in (("pod", other, "a link to another folder"), ("gone.ndjson", "gone", "no such log")):
+        (logs / name).symlink_to(target)
+        answer = audit(logs)
+        assert answer["exit_code"] == 3 and says in answer["answer"]
+        assert audit(logs, other)["exit_code"] == 12
+        (logs / name).unlink()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems refuse such names")
+@pytest.mark.parametrize("log", [BAD, PANDAS], ids=["ndjson", "parquet"])
+def test_a_file_name_need_not_be_utf_8(tmp_path, log):
+    copy = Path(shutil.copy(log, tmp_path / f"caf\udce9{log.suffix}"))
+    assert audit(GOOD, copy, out=tmp_path / "out")["exit_code"] == 12
 
 
 def test_a_file_without_events_is_no_part_of_a_holds(tmp_path):

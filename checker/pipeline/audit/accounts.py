@@ -13,6 +13,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from ..places import Place
+from .readers.detection import escape_name
 from .sources import Log, Reading
 from .tables import BROKEN, OPTIONAL, OTHER, PASSED, UNCLEAR, short
 
@@ -169,7 +170,7 @@ def joined_executions(accounts: Sequence[Account]) -> dict[str, str]:
 
 def _patterns(path: Place, process: str) -> set[str]:
     """The path with a star for the name of the process, or for its number: node2.log may be the log of P2."""
-    text = path.as_posix() if isinstance(path, Path) else str(path)
+    text = escape_name(path.as_posix() if isinstance(path, Path) else str(path))
     number = process[len(process.rstrip("0123456789")) :]
     found = (m for name in (process, number) if name for m in re.finditer(re.escape(name), text, re.IGNORECASE))
     return {f"{text[: match.start()]}*{text[match.end() :]}" for match in found}

@@ -18,7 +18,7 @@ from ...errors import EnvironmentProblem
 from ..hdfs import PIECE, HdfsPath
 from ..places import Place
 from .readers import columns, encodings, json_documents, ndjson, own_traces, shiviz, spans
-from .readers.detection import JSON, NDJSON, PARQUET, SPANS, TRACE, Form, Reading, form_of
+from .readers.detection import JSON, NDJSON, PARQUET, SPANS, TRACE, Form, Reading, escape_name, form_of
 from .readers.records import Entry, table_of
 from .tables import PASSED
 
@@ -28,7 +28,7 @@ MOST_LOGS = 100_000
 LOG_SUFFIXES = {".log", ".ndjson", ".jsonl", ".json", ".csv", ".tsv", ".parquet", ".gz", ".txt", ".out"}
 NO_LOGS = {".md", ".py", ".go", ".java", ".sh", ".html", ".svg", ".png", ".planted", ".yml", ".yaml", ".toml"}
 """Files of a folder that are not read, since a manual or a program may well have lines that look like events."""
-SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
+SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.#.*|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
 APPLE_DOUBLE = b"\0\5\x16\7"
 
 
@@ -77,7 +77,7 @@ def find_logs(paths: Sequence[Path], reading: Reading) -> list[Log]:
     files: dict[Path, bool] = {}  # whether it was found in a folder
     for path in paths:
         if path.is_dir():
-            inside = sorted(p for p in path.rglob("*") if p.is_file() and p.stat().st_size and not _is_sidecar(p))
+            inside = sorted(_files_in(path, paths, reading))
             if not inside:
                 raise EnvironmentProblem(f"{path}: a folder without logs")
             files |= dict.fromkeys(inside, True) | files
@@ -96,15 +96,33 @@ def find_logs(paths: Sequence[Path], reading: Reading) -> list[Log]:
             form = form_of(path, reading)
             if len(files) > 1 and form.layout.missing == ["process"]:
                 own = path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
-                form = replace(form, layout=replace(form.layout, process=own))
+                form = replace(form, layout=replace(form.layout, process=escape_name(own)))
             if is_inside and path.name[0] in "._" and len(form.layout.missing) > 1:
                 raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
             original = reading.fetched.get(path)
             default = reading.together or (path.name if names[path.name] == 1 else str(original or path))
-            logs.append(Log(path, len(logs), form, default, is_inside, original))
+            logs.append(Log(path, len(logs), form, escape_name(default), is_inside, original))
     if not logs:
         raise nothing_read(reading)
     return logs
+
+
+def _files_in(folder: Path, given: Sequence[Path], reading: Reading) -> Iterator[Path]:
+    """Yield the files of a folder that may be logs. Record a doubt for each folder in it that is not entered."""
+
+    def skip(path: Path, why: str) -> None:
+        reading.doubts.append(f"left out: {reading.name(path)}: {why}")
+
+    for parent, folders, names in os.walk(
+        folder, onerror=lambda e: skip(Path(e.filename), f"cannot be read: {e.strerror}")
+    ):
+        for link in filter(Path.is_symlink, (Path(parent, name) for name in sorted(folders))):
+            if not any(link.resolve().is_relative_to(path.resolve()) for path in given):
+                skip(link, "a link to another folder; name it too if it has logs")
+        for path in (Path(parent, name) for name in names):
+            is_broken_link = not os.path.exists(path)
+            if (is_broken_link or (path.is_file() and path.stat().st_size)) and not _is_sidecar(path):
+                yield path
 
 
 def _is_sidecar(path: Path) -> bool:

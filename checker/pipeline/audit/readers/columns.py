@@ -30,7 +30,8 @@ def is_parquet(path: Path) -> bool:
 @contextmanager
 def _opened(path: Place) -> Iterator[parquet.ParquetFile]:
     try:
-        with parquet.ParquetFile(source_of(path)) as source:
+        file = pa.OSFile(bytes(path)) if isinstance(path, Path) else source_of(path)  # the name need not be UTF-8
+        with file, parquet.ParquetFile(file) as source:
             yield source
     except (pa.ArrowException, OSError, ValueError, OverflowError) as error:
         raise EnvironmentProblem(f"{path}: not a Parquet file that can be read: {str(error).splitlines()[0]}") from None

@@ -51,7 +51,12 @@ class Reading:
 
     def name(self, path: Path) -> str:
         """What the report calls a log."""
-        return path.name if path in self.piped else str(self.fetched.get(path, path))
+        return escape_name(path.name if path in self.piped else str(self.fetched.get(path, path)))
+
+
+def escape_name(name: str) -> str:
+    """Return a file name with escapes for the bytes that are not UTF-8, which tables and JSON cannot hold."""
+    return name.encode(errors="backslashreplace").decode()
 
 
 @dataclass(frozen=True)
