@@ -6,10 +6,11 @@ process sent before it. The tag is the class of the message: a model's `==` igno
 
 from __future__ import annotations
 
+from dataclasses import fields, is_dataclass
 from functools import cache
 from typing import Any, ClassVar
 
-from precede.models import Message
+from precede.models import Message, Model
 
 from .history import Sent
 
@@ -51,6 +52,15 @@ def tag_message(message: Message, tag: int) -> Message:
 def tag_of(message: Message) -> int:
     """Return the incarnation of a message, UNTAGGED or NAME_ONLY."""
     return message.tag if isinstance(message, _Tagged) else UNTAGGED
+
+
+def holds_tagged_message(value: Any) -> bool:
+    """Return whether nested tuples, frozensets and dataclasses hold a tagged message."""
+    if is_dataclass(value) and not isinstance(value, type | Model):
+        value = tuple(getattr(value, field.name, None) for field in fields(value))
+    return isinstance(value, _Tagged) or (
+        isinstance(value, tuple | frozenset) and any(map(holds_tagged_message, value))
+    )
 
 
 def can_mean(message: Message, sent: Sent, process: int) -> bool:

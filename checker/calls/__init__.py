@@ -23,7 +23,7 @@ from ..programs import Program
 from ..result import LabelCount
 from .contract import MOST_ALTERNATIVES, Contract
 from .hidden_state import Call, HiddenState
-from .set_order import CANONICAL, REVERSED, ROTATED, UNCHANGED, SetOrder, behaviour_of
+from .set_order import CANONICAL, REBUILT, REVERSED, ROTATED, UNCHANGED, SetOrder, behaviour_of
 from .values import defect, is_plain
 
 FIRST_CALLS = 250
@@ -31,7 +31,7 @@ SAMPLED = 1024
 """After FIRST_CALLS, one in this many calls of a built-in model is checked in full. A user's model always is."""
 
 ROTATED_CALLS, ROTATED_SAMPLE = 500, 64
-"""Sets are reversed in every call. They are also rotated in the first calls with sets, and then in a sample."""
+"""Sets are reversed in every call. The other orders are tried in the first calls with sets, then in a sample."""
 
 STEPPING = ("send", "receive", "signal", "internal", "joint")
 """The methods that answer with alternatives."""
@@ -267,7 +267,8 @@ class ModelCalls(Contract):
         """Raise ModelError if the behaviour depends on the order of a set; else return the answer to use."""
         self._calls_with_sets = count = self._calls_with_sets + 1
         answer, rule = call.answer, self.channel_rule
-        for order in (REVERSED, *ROTATED) if count <= ROTATED_CALLS or count % ROTATED_SAMPLE == 0 else (REVERSED,):
+        is_sampled = count <= ROTATED_CALLS or count % ROTATED_SAMPLE == 0
+        for order in (REVERSED, *ROTATED, *REBUILT) if is_sampled else (REVERSED,):
             with suppress(ModelError):
                 again = self._repeat(call, order)
                 if again is call.answer:
@@ -278,7 +279,7 @@ class ModelCalls(Contract):
                     if answer is call.answer or behaviour_of(answer, rule) == behaviour_of(call.answer, rule):
                         continue
             self._require_same_answer(call)
-            if not self._repeats(call, UNCHANGED):
+            if not self._repeats(call, UNCHANGED) and not self._depends_on_insertion(call):
                 return call.answer
             if self._hidden and self._hidden.find_dependent_call(call):
                 raise self._impure(call.method)
@@ -287,6 +288,17 @@ class ModelCalls(Contract):
                 "sorted(...) or min(...), keep the items in a tuple, or give one alternative for each choice"
             )
         return answer
+
+    def _depends_on_insertion(self, call: Call) -> bool:
+        """Return whether the behaviour differs between plain frozensets that were built in different orders."""
+        outcomes = set()
+        for order in (*REBUILT, CANONICAL):
+            try:
+                again = self._repeat(call, order)
+                outcomes.add(behaviour_of(again, self.channel_rule) if call.method in STEPPING else freeze(again))
+            except ModelError:
+                outcomes.add(None)
+        return len(outcomes) > 1
 
     def _start_all(self) -> None:
         """Start the processes in descending order, which exposes a variable that remembers the last one."""
@@ -310,6 +322,8 @@ class ModelCalls(Contract):
             if self._is_built_in:
                 answer = getattr(self.model, method)(*arguments)
                 return answer if answer is None or type(answer) is Step else self._collected(method, answer)
+            if self.bounds.restarts and self._hidden:
+                self._hidden.clear_cached_messages()
             with prints_to_stderr():
                 return self._collected(method, getattr(self.model, method)(*arguments))
         except BaseException as error:

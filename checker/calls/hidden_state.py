@@ -6,13 +6,16 @@ So after a change each call is repeated with the initial values, and earlier cal
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Callable
+from itertools import islice
 from typing import Any, NamedTuple
 
 from precede.models import Model
 
-from .variables import Snapshot
+from ..incarnations import holds_tagged_message
+from .variables import Snapshot, cache_table
 
 MAX_CALLS = 64
 """So many of the first calls are stored, and so many of the latest."""
@@ -40,14 +43,19 @@ class HiddenState:
         """`start_all` calls `start` for every process; `repeats` says whether a call gives its answer again."""
         self._model, self._start_all, self._repeats = model, start_all, repeats
         self.initial = Snapshot(model)
+        self._modules = len(sys.modules)
         self._started: Snapshot | None = None
         self._calls: list[Call] = []
         self._count = self._next_test = self._tests = 0
         self._seconds = 0.0
+        self._misses: dict[Any, int] = {}
 
     def find_dependent_call(self, call: Call) -> Call | None:
         """Note a new call. Return it or an earlier one if its answer depends on a variable that has changed."""
         self._count += 1
+        if len(sys.modules) != self._modules:  # the model may have imported a module that has variables
+            with self.initial.restored():
+                self.initial, self._started, self._modules = Snapshot(self._model), None, len(sys.modules)
         if self._count <= 2 * MAX_CALLS:
             self._calls.append(call)
         else:
@@ -64,6 +72,16 @@ class HiddenState:
         if self._seconds > FREE_SECONDS:
             self._next_test = self._count + int(seconds / SECONDS_PER_CALL)
         return found
+
+    def clear_cached_messages(self) -> None:
+        """Clear each `functools` cache with a tagged message in a new key: it would return that for an equal one."""
+        for function in self.initial.cached_functions:
+            misses = function.cache_info().misses
+            new_keys = islice(reversed(cache_table(function)), max(0, misses - self._misses.get(function, 0)))
+            if any(map(holds_tagged_message, new_keys)):
+                function.cache_clear()
+                misses = 0
+            self._misses[function] = misses
 
     def _test(self, call: Call) -> Call | None:
         with self.initial.restored():

@@ -84,6 +84,8 @@ ROTATED = (_permuted(lambda items: items[1:] + items[:1]), _permuted(lambda item
 """With REVERSED, these put each of up to four items first."""
 CANONICAL = SetOrder(lambda items: frozenset(sorted(items, key=hash)))
 """Plain frozensets whose order does not depend on how they were built."""
+REBUILT = (SetOrder(frozenset), SetOrder(lambda items: frozenset(items[::-1])))
+"""Plain frozensets with the items inserted in either order. They iterate differently only where hashes collide."""
 
 
 def behaviour_of(answer: Any, channel: str) -> Hashable:

@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import fields, is_dataclass
 from enum import Enum
-from itertools import repeat
+from functools import cache
 from types import NoneType
 from typing import Any
 
+from ..identity import slots_of
 from ..loading.user_code import raise_if_stop
 
 DEEPEST = 50
 """The deepest nesting of values that a trace can store."""
 
 ATOMS = frozenset({int, str, bool, float, complex, bytes, NoneType, range, type})
-_CONTAINERS = repeat((tuple, frozenset))
 INSTEAD = {
     list: "a list: use a tuple",
     bytearray: "a bytearray: use bytes",
@@ -30,12 +30,18 @@ def is_plain(values: Sequence[Any]) -> bool:
     This is several times as fast as `defect`, because it goes level by level without recursion.
     """
     for _ in range(DEEPEST):
-        if not all(map(isinstance, values, _CONTAINERS)):
+        if not all(map(_holds_only_items, set(map(type, values)))):
             return False
         values = [part for value in values for part in value if type(part) not in ATOMS]
         if not values:
             return True
     return False
+
+
+@cache
+def _holds_only_items(kind: type) -> bool:
+    """Return whether a class is a tuple or frozenset whose instances cannot have attributes of their own."""
+    return issubclass(kind, tuple | frozenset) and not kind.__dictoffset__ and not slots_of(kind)
 
 
 def defect(value: Any, level: int = 0) -> str | None:

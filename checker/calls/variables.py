@@ -6,18 +6,24 @@ functions, with everything that they hold. Libraries are not entered.
 
 from __future__ import annotations
 
+import gc
 import sys
+import threading
+from array import array
 from collections import ChainMap, OrderedDict, UserDict, UserList, deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from enum import Enum
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
+from queue import Queue
 from types import BuiltinMethodType, CellType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from precede.models import Model
 
-from ..identity import ATOMS, slots_of
+from ..identity import ATOMS, shape_of, slots_of
 
 _WRAPPED = {
     MethodType: ("__func__", "__self__"),
@@ -29,6 +35,7 @@ _WRAPPED = {
     partial: ("func", "args", "keywords"),
 }
 _MISSING = object()
+_CACHED_FUNCTION = type(cache(len))
 
 
 class Variable(NamedTuple):
@@ -44,7 +51,9 @@ class Snapshot:
     """The values that a model's variables have now. `size` is their number of items."""
 
     def __init__(self, model: Model) -> None:
-        self._variables = list(_Finder(model).variables())
+        finder = _Finder(model)
+        self._variables = list(finder.variables())
+        self.cached_functions = finder.cached_functions
         self._live = [variable.live for variable in self._variables]
         self._saved = [variable.read() for variable in self._variables]
         self.size = sum(map(len, self._saved))
@@ -115,6 +124,7 @@ class _Finder:
         self.cache_clearers: list[Callable[[], object]] = []
         self._package = type(model).__module__.partition(".")[0]
         self._queue: deque[tuple[str, Any]] = deque([("self", model)])
+        self.cached_functions: list[Any] = []
         self._names: set[str] = set()
         self._modules: dict[int, dict[str, Any]] = {}
 
@@ -161,7 +171,9 @@ class _Finder:
         if not self._is_own(function.__globals__.get("__name__", "")):
             return
         self._modules[id(function.__globals__)] = function.__globals__
-        self._names.update(_names_in(function.__code__))
+        names = set(_names_in(function.__code__))
+        self._names |= names
+        self._queue += _select(sys.modules, names).items()  # imports inside the function
         cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
         self._queue += [(f"the closure variable {free}", cell) for free, cell in cells if not free.startswith("__")]
         defaults = *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()
@@ -172,7 +184,7 @@ class _Finder:
         members = vars(cls)
         self._queue += [("", base) for base in cls.__bases__]
         for name, member in members.items():
-            is_generated = name.startswith("_") and (name.endswith("_") or name in _OF_NAMED_TUPLES)
+            is_generated = (name.startswith("__") and name.endswith("__")) or _is_bookkeeping(cls, name)
             if not is_generated or (type(member) is FunctionType and member.__code__.co_filename != "<string>"):
                 self._queue.append((f"{cls.__name__}.{name}", member))
 
@@ -188,22 +200,27 @@ class _Finder:
     def _visit_items(self, path: str, value: Any) -> Iterator[Variable]:
         if isinstance(value, dict | list | set | deque | bytearray):
             yield _container(path, value)
+        elif variable := _library_variable(path, value):
+            yield variable
+            items = variable.read()
+            self._queue += [(path, item) for item in (items.values() if isinstance(items, dict) else items)]
         if isinstance(value, dict | list | set | deque | tuple | frozenset):
             self._queue += [(path, item) for item in (value.values() if isinstance(value, dict) else value)]
-        elif type(value).__name__ == "ndarray" and value.flags.writeable:
-            yield Variable(path, _Live(partial(_items_of, value)), partial(_items_of, value), partial(_fill, value))
 
     def _visit_attributes(self, path: str, value: Any) -> Iterator[Variable]:
         kind = type(value)
-        attributes = vars(value) if kind.__dictoffset__ else {}
+        has_dict = kind.__dictoffset__ or isinstance(value, threading.local)
+        attributes = vars(value) if has_dict else {}
         if "__wrapped__" in attributes:  # such as a function under functools.cache
-            self._queue.append((path, attributes["__wrapped__"]))
+            self._queue.append((path, function := attributes["__wrapped__"]))
+            if kind is _CACHED_FUNCTION and self._is_own(getattr(function, "__module__", None) or "builtins"):
+                self.cached_functions.append(value)
             if hasattr(kind, "cache_clear"):
                 self.cache_clearers.append(value.cache_clear)
         if not isinstance(value, _NAMESPACES) and not self._is_own(kind.__module__):
             return
         self._queue.append(("", kind))
-        if kind.__dictoffset__ and not isinstance(value, Enum):
+        if has_dict and not isinstance(value, Enum):
             yield _container(f"{path}.", attributes)
         if slots := slots_of(kind):
             yield (variable := _attributes(f"{path}.", value, slots))
@@ -220,8 +237,24 @@ class _Finder:
         return package == self._package or not is_library
 
 
-_NAMESPACES = (Model, SimpleNamespace, UserDict, UserList, ChainMap)
-_OF_NAMED_TUPLES = ("_fields", "_field_defaults")
+_NAMESPACES = (
+    Model,
+    SimpleNamespace,
+    UserDict,
+    UserList,
+    ChainMap,
+    Queue,
+    threading.local,
+    WeakKeyDictionary,
+    WeakValueDictionary,
+)
+
+
+def _is_bookkeeping(cls: type, name: str) -> bool:
+    """Return whether a class attribute belongs to the implementation of enums or named tuples."""
+    if issubclass(cls, Enum):
+        return name.startswith("_") and name.endswith("_")
+    return name in ("_fields", "_field_defaults")
 
 
 class _Live:
@@ -274,12 +307,42 @@ def _attributes(path: str, owner: Any, descriptors: dict[str, Any]) -> Variable:
     return Variable(path, _Live(read), read, write)
 
 
-def _items_of(array: Any) -> Any:
-    return array.ravel().tolist()
+def _library_variable(path: str, value: Any) -> Variable | None:
+    """Return an array, a context variable or the table of `functools.cache` as a variable; None for other values."""
+    read: Callable[[], Any]
+    write: Callable[[Any], object]
+    if type(value).__name__ == "ndarray" and value.flags.writeable:
+        read, write = lambda: value.ravel().tolist(), partial(setattr, value, "flat")
+    elif isinstance(value, array):
+        read, write = value.__copy__, partial(value.__setitem__, slice(None))
+    elif isinstance(value, ContextVar):
+        try:
+            value.get()
+        except LookupError:  # it could not be unset again
+            return None
+        read, write = lambda: [value.get()], lambda saved: value.set(*saved)
+    elif isinstance(value, _CACHED_FUNCTION) and value.cache_info().maxsize is None:
+        return _cached_results(path, value)
+    else:
+        return None
+    return Variable(path, _Live(read), read, write)
 
 
-def _fill(array: Any, items: list[Any]) -> None:
-    array.flat = items
+def cache_table(function: Any) -> dict[Any, Any]:
+    """Return the dict of a function under `functools.lru_cache`. That of a bounded cache must not be changed."""
+    tables = [part for part in gc.get_referents(function) if type(part) is dict and part is not vars(function)]
+    return tables[-1] if tables else {}
+
+
+def _cached_results(path: str, function: Any) -> Variable:
+    """Return the table of an unbounded cache. It counts as empty unless its results are mutable, and so are shared."""
+    table = cache_table(function)
+
+    def shared() -> dict[Any, Any]:
+        kind = type(next(iter(table.values()), None))
+        return {} if kind in ATOMS or not shape_of(kind).is_mutable else table
+
+    return Variable(path, _Live(shared), lambda: dict(shared()), _container(path, table).write)
 
 
 def _select(namespace: dict[str, Any], names: set[str]) -> dict[str, Any]:

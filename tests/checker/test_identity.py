@@ -60,6 +60,45 @@ def test_impure_models_are_errors(model: str, says: str) -> None:
         check(f"{CASES}/{model}", sends=2, processes=2)
 
 
+@pytest.mark.parametrize(
+    "name", ["LateImport", "Singleton", "ThreadLocal", "Context", "InQueue", "InArray", "Underscores"]
+)
+def test_state_in_any_variable_is_an_error(name: str) -> None:
+    with pytest.raises(ModelError, match="keeps state outside its state"):
+        check(f"{CASES}/hidden_places.py:{name}", sends=2, processes=2)
+
+
+def test_cached_lists_and_classes_are_no_state() -> None:
+    assert check(f"{CASES}/hidden_places.py:PureCaches", sends=2, property="Delivery").holds
+
+
+def test_an_attribute_of_a_tuple_must_not_change() -> None:
+    with pytest.raises(ModelError, match="changes the state"):
+        check(f"{CASES}/hidden_places.py:OnTuple", sends=2, processes=2)
+
+
+@pytest.mark.parametrize(
+    "first_of",
+    [lambda items: set(items).pop(), lambda items: type(items) is frozenset and next(iter(items))],
+    ids=["mutable copy", "exact type"],
+)
+def test_set_order_is_detected_where_iter_is_bypassed(first_of: Any) -> None:
+    one, other = frozenset([7, 15]), frozenset([15, 7])
+
+    class Picking(Model):
+        def start(self, me: int, processes: int) -> Any:
+            return one
+
+        def send(self, state: Any, m: Message) -> Step:
+            return Step(state, tuple(Packet(m.sender, d, m, None) for d in m.dests))
+
+        def receive(self, state: Any, packet: Packet) -> Step | None:
+            return None if first_of(state) == first_of(other) else Step(other, (), (packet.message,))
+
+    with pytest.raises(ModelError, match="iteration order of a set"):
+        check(Picking, sends=2, property="Delivery")
+
+
 def test_a_cache_in_a_closure_is_an_error_only_if_its_key_is_incomplete() -> None:
     def caching(key: Any) -> type[Model]:
         cache: dict[Any, int] = {}

@@ -2,6 +2,7 @@
 
 import pickle
 import sys
+from functools import lru_cache
 from pathlib import Path
 
 import pytest
@@ -83,6 +84,19 @@ def test_a_stale_message_is_delivered_twice_and_the_new_one_never():
 def test_messages_with_one_number_stay_apart(model, processes, property, steps, engine):
     result = check(model, processes=processes, property=property, engine=engine, **RESTART)
     assert result.holds if steps is None else violated(result) == {property: steps}
+
+
+@pytest.mark.parametrize("maxsize", [None, 8])
+def test_a_pure_cache_does_not_return_the_message_of_an_earlier_incarnation(maxsize):
+    @lru_cache(maxsize)
+    def packets(m):
+        return tuple(Packet(m.sender, d, m, None) for d in m.dests)
+
+    class Caching(Plain):
+        def send(self, state, m):
+            return Step(state, packets(m))
+
+    assert check(Caching, processes=2, property="Integrity", **RESTART).holds
 
 
 def in_order_of_sends(deliveries):
