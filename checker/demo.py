@@ -20,6 +20,7 @@ from .progress import ProgressLine
 from .question import BY_STATES, ask
 from .report import aligned, assumptions
 from .result import Result
+from .stop_reason import raise_if_interrupted
 from .tlc import compare, run_tlc
 from .tlc.text import comparison_lines
 from .trace import write_trace
@@ -94,14 +95,8 @@ def demonstrate(folder: Path, say: Say, progress: ProgressLine) -> tuple[int, di
 def explored(model: str, bounds: Bounds, progress: ProgressLine, readings: tuple[str, ...] = ()) -> Answer:
     """Explore all global states of a built-in model, and judge what its paper claims."""
     found = answer(replace(ask(model, bounds.processes, bounds.sends, readings=readings), search=BY_STATES), progress)
-    end_if_interrupted(found.result.stopped)
+    raise_if_interrupted(found.result.stopped)
     return found
-
-
-def end_if_interrupted(stopped: str | None) -> None:
-    """Ctrl-C ends the whole demonstration, not only the exploration that it stops."""
-    if stopped is not None and stopped.startswith("interrupted"):
-        raise KeyboardInterrupt
 
 
 def caught(folder: Path, progress: ProgressLine) -> tuple[Result, str]:
@@ -121,5 +116,5 @@ def compared(progress: ProgressLine) -> tuple[Result, Any]:
     found = explored(COMPARED_MODEL, COMPARED, progress)
     calls, properties, ours = found.question.calls, found.question.properties, found.result
     theirs = run_tlc(COMPARED_MODEL, calls.loaded.readings, COMPARED, properties, workers=WORKERS, on_progress=progress)
-    end_if_interrupted(theirs.stopped)
+    raise_if_interrupted(theirs.stopped)
     return ours, theirs

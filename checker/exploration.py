@@ -11,19 +11,18 @@ from math import log
 
 from .calls import ModelCalls
 from .engine import Limits, explore
-from .engine.limits import too_many_states
 from .engine.past_detail import FULL
 from .errors import ModelError, PropertyError, UsageError
 from .histories import FailedCall, explore_histories, why_not
 from .histories.applicability import needs_transmissions
 from .histories.check import NOT_EXACT
 from .histories.confirmation import SHORTER
-from .histories.protocol import ENDLESS
 from .program_verdicts import confirmed
 from .progress import Progress
 from .properties import is_global, name_of
 from .question import AUTOMATIC, BY_STATES, Question
 from .result import Result
+from .stop_reason import StopReason, is_interrupt
 from .symmetric import require_alike
 from .vacuity import require_finished_scenario
 
@@ -163,7 +162,7 @@ class _Engines:
 
     def _counted(self, result: Result) -> Result:
         self.seconds += result.seconds
-        if result.stopped is not None and result.stopped.startswith("interrupted"):
+        if is_interrupt(result.stopped):
             self.interrupted = result.stopped
         return result
 
@@ -196,7 +195,7 @@ def _states_then_faster(question: Question, engines: _Engines) -> Result:
         return engines.states(question)
     most = FIRST_STATES if question.scenario else SHORT_RUNS
     first = engines.states(question, most)
-    if first.stopped != too_many_states(most):
+    if first.stop_reason is not StopReason.STATE_LIMIT:
         return first
     # Minimality is judged again, since its result also counts all states and packets that violate it
     found = {p.name for p in first.properties if p.verdict == "violated" and p.name != "Minimality"}
@@ -251,10 +250,10 @@ def _histories_then_states(question: Question, engines: _Engines, shorter_within
         states = engines.states(question)
         return replace(states, notes=(*states.notes, CALLED_IN_NO_RUN))
     undecided = [p.name for p in result.properties if p.verdict == "incomplete" and not p.empty]
-    if result.stopped not in (None, ENDLESS) or not undecided:
+    if result.stop_reason not in (None, StopReason.UNBOUNDED_HISTORY) or not undecided:
         return result
     calls.forget_marks()  # the histories engine may have counted calls that no run makes
-    if result.stopped == ENDLESS:
+    if result.stop_reason is StopReason.UNBOUNDED_HISTORY:
         return engines.states(question)
     left = tuple(item for item in question.properties if name_of(item) in undecided)
     return _joined(result, engines.states(replace(question, properties=left, search=BY_STATES)))

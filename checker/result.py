@@ -10,6 +10,7 @@ from .errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
 from .formats import RESULT
 from .history import MessageId
 from .notebook import shown
+from .stop_reason import StopReason, reason_of
 
 
 class SendEvent(NamedTuple):
@@ -235,6 +236,11 @@ class Result:
         if not verdicts:
             return "not applicable"
         return "holds" if self.complete and "incomplete" not in verdicts else "incomplete"
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        """Why the search ended early; None if it did not."""
+        return reason_of(self.stopped)
 
     @property
     def exit_code(self) -> int:

@@ -11,6 +11,7 @@ from .engine.vacuity_searches import search_sending, why_unfinished
 from .progress import Progress
 from .question import Question
 from .result import Result, Sending
+from .stop_reason import is_interrupt
 
 MAX_STATES = 1_000_000
 """The search for blocked senders may visit this many global states, or as many as the check itself stored."""
@@ -44,7 +45,7 @@ def add_sending(question: Question, result: Result, on_progress: OnProgress = No
     """
     calls, bounds = question.calls, question.bounds
     has_walked = result.search == "random" and result.verdict != "violated" and result.refuses_sends
-    if not (result.exhaustive or has_walked) or (result.stopped or "").startswith("interrupted"):
+    if not (result.exhaustive or has_walked) or is_interrupt(result.stopped):
         return result
     senders = len(frozenset().union(*bounds.groups)) or bounds.processes
     allowed = bounds.sends if question.scenario else min(bounds.sends, senders * bounds.per_process)
@@ -60,5 +61,5 @@ def add_sending(question: Question, result: Result, on_progress: OnProgress = No
 def _watch(question: Question, result: Result, states: int | None, on_progress: OnProgress) -> Watch:
     """Return a watch for the time and memory that the check has left."""
     limits = question.limits or Limits()
-    seconds = 0.0 if (result.stopped or "").startswith("interrupted") else limits.seconds
+    seconds = 0.0 if is_interrupt(result.stopped) else limits.seconds
     return Watch(replace(limits, states=states, seconds=seconds, spent=limits.spent + result.seconds), on_progress)

@@ -15,6 +15,7 @@ from precede.checker.analyses import benchmark
 from precede.checker.answer import Answer
 from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem
+from precede.checker.stop_reason import INTERRUPTED
 
 BROKEN = ("check", "rst", "--sends", "2", "--reading", "RST-1b")
 MODEL = """
@@ -136,7 +137,7 @@ def test_a_request_to_terminate_ends_like_an_interrupt(number):
 
 @dataclass
 class Stopped:
-    stopped: str | None = "interrupted"
+    stopped: str | None = INTERRUPTED
     verdict: str = "incomplete"
     distinct_states: int | None = 5
     transitions: int | None = 4

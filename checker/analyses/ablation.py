@@ -23,6 +23,7 @@ from ..progress import Progress
 from ..properties import UserProperty
 from ..question import BY_STATES, Question
 from ..result import PropertyResult, Result
+from ..stop_reason import Stopped, StopReason, is_interrupt, reason_of
 from .sizes import MeanSize, mean_size
 from .step_removal import LabelledStep, labelled_steps, without
 
@@ -72,6 +73,8 @@ class StepTakenOut:
     calls: ModelCalls | None = None
     size: MeanSize | None = None
     together_with: tuple[str, ...] = ()
+    stopped: str | None = None
+    """Why a search ended before the step's purposes were known."""
 
     def as_json(self, traces: dict[str, str]) -> dict[str, Any]:
         """One entry of the document; `traces` has the files that were written, by property."""
@@ -144,7 +147,7 @@ class Ablation:
     ) -> Iterator[StepTakenOut]:
         """Remove each step in turn, in source order. After Ctrl-C the remaining steps are reported as unknown."""
         fired = {count.label: count for count in whole.labels or ()}
-        interrupted = (whole.stopped or "").startswith("interrupted")
+        interrupted = is_interrupt(whole.stopped)
         for step in self.steps:
             if interrupted:
                 yield StepTakenOut(step, None, note="not explored: interrupted", complete=False)
@@ -155,7 +158,7 @@ class Ablation:
                 yield StepTakenOut(step, (), same, note, True, whole.distinct_states)
                 continue
             found = self.taken_out(step, on_progress)
-            interrupted = "incomplete: interrupted" in found.note
+            interrupted = is_interrupt(found.stopped)
             yield found
 
     def taken_out(self, step: LabelledStep, on_progress: Callable[[str, Progress], None] | None = None) -> StepTakenOut:
@@ -184,7 +187,7 @@ class Ablation:
         if not purposes and (empty := next((p.note for p in result.properties if p.empty), None)):
             return StepTakenOut(step, (RUNNING,), result.properties, f"{empty}{left}", calls=calls)
         undecided = any(p.verdict == "incomplete" and not p.empty for p in result.properties)
-        stopped = f"incomplete: {result.stopped}" if undecided else ""
+        stopped = Stopped(f"incomplete: {result.stopped}", result.stop_reason or StopReason.OTHER) if undecided else ""
         size = None
         if self.size is not None and not undecided and OTHER_RUNS.isdisjoint(purposes):
             size, unmeasured = self._size(calls, report)
@@ -199,6 +202,7 @@ class Ablation:
             result.distinct_states if result.complete else None,
             calls,
             size,
+            stopped=stopped or None,
         )
 
     def _size(self, calls: ModelCalls, on_progress: Callable[[Progress], None] | None) -> tuple[MeanSize | None, str]:
@@ -207,7 +211,10 @@ class Ablation:
             size, stopped = mean_size(calls, self.bounds, self.limits, on_progress)
         except ModelError as error:
             return None, f"the size of packets is not known: {error}"
-        return (size, "") if stopped is None else (None, f"incomplete: {stopped}, while packets were measured")
+        reason = reason_of(stopped)
+        if reason is None:
+            return size, ""
+        return None, Stopped(f"incomplete: {stopped}, while packets were measured", reason)
 
     def _calls(self, code: Any) -> ModelCalls:
         """Calls of the model, rebuilt from the changed module `code`."""

@@ -25,6 +25,7 @@ from ..progress import Progress
 from ..question import BY_STATES, Question
 from ..report import STYLES, aligned
 from ..result import Result
+from ..stop_reason import raise_if_interrupted
 from ..version import TOOL
 
 KEPT = Path(__file__).parents[1] / "assumptions.json"
@@ -214,8 +215,7 @@ def compute(
 def _explored(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress], None]) -> Result:
     limits = Limits(states=MOST_STATES)
     result = examine(Question(ModelCalls(loaded, bound), bound, JUDGED, search=BY_STATES, limits=limits), on_progress)
-    if result.stopped is not None and result.stopped.startswith("interrupted"):
-        raise KeyboardInterrupt
+    raise_if_interrupted(result.stopped)
     return result
 
 

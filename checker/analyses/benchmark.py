@@ -20,6 +20,7 @@ from ..errors import EnvironmentProblem, PrecedeError, UsageError
 from ..formats import BENCH
 from ..portable import wait_measuring_memory
 from ..progress import size_text
+from ..stop_reason import raise_if_interrupted
 from ..version import VERSION
 
 SMALLEST = Bounds(processes=2, sends=1)
@@ -175,8 +176,7 @@ def measure_tlc(
     loaded = load_model(model)
     properties = select_properties((), loaded.model)
     result = run_tlc(model, loaded.readings, bounds, properties, workers=workers, on_progress=on_progress)
-    if result.stopped == "interrupted":
-        raise KeyboardInterrupt
+    raise_if_interrupted(result.stopped)
     if result.distinct_states is None or result.transitions is None or result.verdict == "incomplete":
         raise EnvironmentProblem(f"TLC did not explore the whole bound: {result.stopped}")
     return Measurement(

@@ -14,7 +14,8 @@ from ..formats import RUNS
 from ..properties import select_properties
 from ..question import BY_STATES, Question
 from ..report import why_incomplete
-from ..tlc.child import INTERRUPTED, OnProgress
+from ..stop_reason import raise_if_interrupted
+from ..tlc.child import OnProgress
 from ..tlc.comparing import compare, judging_alike
 from ..tlc.manifest import ListedRun
 from ..tlc.result import TlcResult
@@ -66,15 +67,13 @@ def carry_out(run: ListedRun, time_limit: float | None = None, on_progress: OnPr
         run.model, loaded.readings, run.bounds, run.properties, settings=loaded.settings, temporal=run.temporal,
         time_limit=time_limit, on_progress=on_progress,
     )  # fmt: skip
-    if theirs.stopped == INTERRUPTED:
-        raise KeyboardInterrupt
+    raise_if_interrupted(theirs.stopped)
     calls = ModelCalls(loaded, run.bounds)
     properties = select_properties(run.properties, loaded.model, run.model)
     ours = examine(
         Question(calls, run.bounds, properties, search=BY_STATES, limits=Limits(seconds=time_limit)), on_progress
     )
-    if (ours.stopped or "").startswith(INTERRUPTED):
-        raise KeyboardInterrupt
+    raise_if_interrupted(ours.stopped)
     theirs = judging_alike(ours, theirs)
     incomplete = []
     if theirs.verdict == "incomplete":

@@ -24,6 +24,7 @@ from ..errors import UsageError
 from ..programs.model import program_of
 from ..question import DEFAULT_RUNS, DEFAULT_STEPS, SENDS_BEFORE_SILENCE, Question, Search, ask
 from ..result import Result
+from ..stop_reason import raise_if_interrupted
 
 if TYPE_CHECKING:
     from ..trace import Trace
@@ -225,8 +226,7 @@ def _searched_by_z3(question: Question, steps: int, sends: int | None, seconds: 
     from ..symbolic.bounded_search import search_steps
 
     result = search_steps(question, steps, sends, seconds, lambda text: None)
-    if result.stopped == "an interrupt":  # this search has caught the KeyboardInterrupt
-        raise KeyboardInterrupt
+    raise_if_interrupted(result.stopped)
     said = BoundedAnswer(result)
     return Checked.of([*said.result_lines(), *said.run_lines()], result, result.as_json(), said.trace)
 

@@ -13,6 +13,7 @@ import click
 
 from ..errors import DISAGREE, UsageError
 from ..question import BY_STATES
+from ..stop_reason import is_interrupt
 from .options import (
     STDOUT,
     Question,
@@ -155,14 +156,13 @@ def compared(question: Question, request: Request) -> int:
     from ..progress import ProgressLine
     from ..report import console
     from ..tlc import compare, judging_alike
-    from ..tlc.child import INTERRUPTED
     from ..tlc.text import comparison_lines
 
     with tempfile.TemporaryDirectory(prefix="precede-") as name, ProgressLine() as progress:
         folder, states = Path(name), States()
         dump = folder / "states.dump" if request.compare_sets else None
         theirs = asked_of_tlc(question, request, progress, dump=dump)
-        if theirs.stopped == INTERRUPTED:
+        if is_interrupt(theirs.stopped):
             return interrupted(theirs, request)
         limits = Limits(seconds=request.time_limit)
         ours = examine(

@@ -12,6 +12,7 @@ from ..event_text import Names
 from ..loading import LoadedModel
 from ..page.document import Document
 from ..page.pairs import Side, rerun, side_by_side
+from ..stop_reason import raise_if_interrupted
 from ..trace import record
 from .lessons import SOURCE, Algorithm, with_people
 
@@ -34,8 +35,7 @@ def broken_runs(algorithm: Algorithm, model: LoadedModel) -> Iterator[Document]:
     steps = {step.label: step for step in ablation.steps}
     for label, words in algorithm.switches.items():
         found = ablation.taken_out(steps[label])
-        if "interrupted" in found.note:
-            raise KeyboardInterrupt
+        raise_if_interrupted(found.stopped)
         witnesses = {result.name: result.witness for result in found.properties if result.witness}
         assert witnesses and found.calls, f"nothing goes wrong without {label}: {found.note}"
         harm = next(property for property in HARMS if property in witnesses)

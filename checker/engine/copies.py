@@ -13,6 +13,7 @@ from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..errors import ModelError
 from ..progress import Progress
+from ..stop_reason import INTERRUPTED, OUT_OF_MEMORY
 from .breadth_first import BreadthFirst
 from .decoding import Decoder
 from .limits import BrokenOff, Limits, Watch
@@ -47,14 +48,14 @@ def copies_in_transit(
         try:
             search.run()
         except MemoryError:
-            watch.reason = "memory is exhausted"
+            watch.reason = OUT_OF_MEMORY
         except BrokenOff as broken:
-            watch.reason = f"{watch.reason}; {broken}"
+            watch.record(broken)
         watch.finished = True
         packets = space.packets
         reached = np.flatnonzero(packets.reached[: packets.size[0]])
         copies, numbers = np.unique(packets.copy[reached], return_counts=True)
         pairs = zip(copies.tolist(), numbers.tolist(), strict=True)
         counts = [(space.model.copies[copy], number) for copy, number in pairs]
-        stopped = None if search.complete else watch.reason or "interrupted"
+        stopped = None if search.complete else watch.reason or INTERRUPTED
         return InTransit(counts, search.states, stopped, watch.seconds)

@@ -20,6 +20,7 @@ from ..result import PropertyResult, Result, Witness
 from ..run import Run
 from ..run.explanations import explain_lasso, taken_and_explained
 from ..scenario import Scenario
+from ..stop_reason import OUT_OF_MEMORY
 from .breadth_first import BreadthFirst
 from .compiled import compilation_notes
 from .covered import judged_in, refuses_sends
@@ -86,9 +87,9 @@ def explore(
             run.judge_initial_state()
             run.run()
         except MemoryError:
-            watch.reason = "memory is exhausted"
+            watch.reason = OUT_OF_MEMORY
         except BrokenOff as broken:
-            watch.reason = f"{watch.reason}; {broken}"
+            watch.record(broken)
         exhaustive = run.complete
         finders = _cycle_finders(run, bits) if run.complete else {}
         unsought = list(finders) if isinstance(run, Compacted) and run.returns else []
@@ -99,7 +100,7 @@ def explore(
                 lassos[name] = run.lasso(find)
         except (BrokenOff, MemoryError):
             run.complete = False
-            watch.reason = f"{watch.reason or 'memory is exhausted'}, in the search for fair cycles"
+            watch.reason = (watch.reason or OUT_OF_MEMORY) + ", in the search for fair cycles"
         watch.finished = True
         stopped = None if run.complete else watch.reason or "every requested property is decided"
         results = [

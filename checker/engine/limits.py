@@ -16,6 +16,7 @@ from ..errors import Stop
 from ..loading.user_code import running_call
 from ..portable import alarm_is_set, current_memory, set_alarm, signals
 from ..progress import Progress
+from ..stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
 
 
 @dataclass(frozen=True)
@@ -96,7 +97,7 @@ class Watch:
         self.limits = limits
         self.on_progress = on_progress
         self._started = time.monotonic() - _apart[0]
-        self.reason: str | None = None
+        self.reason: Stopped | None = None
         self.finished = False
         self._old_handlers: dict[int, Any] = {}
         self._has_alarm = False
@@ -128,7 +129,7 @@ class Watch:
             _received[-1].append(number)
         if self.reason is not None:
             raise BrokenOff
-        self.reason = "interrupted"
+        self.reason = INTERRUPTED
         self._call = running_call(frame)
         if self._has_alarm:
             set_alarm(GRACE)
@@ -139,12 +140,16 @@ class Watch:
         if self.finished:
             return
         before, self._call = self._call, running_call(frame)
-        is_stuck = self.reason != "interrupted" or (before is not None and before is self._call)
+        is_stuck = not is_interrupt(self.reason) or (before is not None and before is self._call)
         if not _instead and self.interrupted() and is_stuck:
             raise BrokenOff
         goes_on = self.reason is None and not _instead
         left = self._seconds_left() if self.limits.seconds and goes_on else 0.0
         set_alarm(max(0.0, left) + GRACE)
+
+    def record(self, broken: BrokenOff) -> None:
+        """Add to the reason which activity was aborted."""
+        self.reason = (self.reason or INTERRUPTED) + f"; {broken}"
 
     @property
     def seconds(self) -> float:
@@ -157,7 +162,7 @@ class Watch:
     def interrupted(self) -> bool:
         """Whether an interrupt or the time limit asks to stop; cheap enough to ask at every call of the model."""
         if self.reason is None and self.limits.seconds is not None and self._seconds_left() < 0:
-            self.reason = f"the time limit of {self.limits.seconds:g} s was reached"
+            self.reason = time_is_up(self.limits.seconds)
         return self.reason is not None
 
     def must_stop(self, states: int, transitions: int, frontier: int, depth: int, engine: str = "") -> bool:
@@ -168,15 +173,14 @@ class Watch:
         if self.interrupted():
             return True
         if self.limits.states is not None and states >= self.limits.states:
-            self.reason = too_many_states(self.limits.states)
+            self.reason = Stopped(
+                f"the limit of {counted(self.limits.states, 'state')} was reached", StopReason.STATE_LIMIT
+            )
         elif self.limits.memory_bytes is not None and current_memory() > self.limits.memory_bytes:
-            self.reason = f"the memory limit of {self.limits.memory_bytes:,} bytes was reached"
+            self.reason = Stopped(
+                f"the memory limit of {self.limits.memory_bytes:,} bytes was reached", StopReason.MEMORY
+            )
         return self.reason is not None
-
-
-def too_many_states(limit: int) -> str:
-    """Why a search stopped at its limit of states."""
-    return f"the limit of {counted(limit, 'state')} was reached"
 
 
 def counted(number: int, noun: str) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from ..result import Schedule
+from ..stop_reason import Stopped
 from .arrays import Array
 from .search import Hit, Search, bits_in, widened
 from .successors import walk_at_random
@@ -42,7 +43,7 @@ class RandomWalks(Search):
                 self.row[:] = self.initial
             if self.watch.must_stop(0, self.transitions, 0, self.depth):
                 return
-        self.watch.reason = f"all {taken:,} random walks are taken: evidence, not proof"
+        self.watch.reason = Stopped(f"all {taken:,} random walks are taken: evidence, not proof")
 
     def _walk_on(self) -> bool:
         """Continue the walk; return whether it has ended."""

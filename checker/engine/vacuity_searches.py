@@ -11,6 +11,7 @@ from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..result import Sending
 from ..scenario import Scenario
+from ..stop_reason import OUT_OF_MEMORY
 from .arrays import Array
 from .breadth_first import BreadthFirst
 from .decoding import Decoder
@@ -58,7 +59,7 @@ def search_sending(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None,
         if search.complete and bit not in search.hits and (lasso := search.lasso(find_livelock)):
             witness = lasso_result(search, "SendProgress", *lasso).witness
     except (BrokenOff, MemoryError):
-        search.complete, watch.reason = False, watch.reason or "memory is exhausted"
+        search.complete, watch.reason = False, watch.reason or OUT_OF_MEMORY
     watch.finished = True
     if bit in search.hits:
         witness = witness_of(search, bit, "SendProgress")
@@ -95,7 +96,7 @@ def why_unfinished(calls: ModelCalls, bounds: Bounds, scenario: Scenario, watch:
         try:
             search.run()
         except (BrokenOff, MemoryError):
-            watch.reason = watch.reason or "memory is exhausted"
+            watch.reason = watch.reason or OUT_OF_MEMORY
         if search.is_finished:
             return None
         if not search.complete:

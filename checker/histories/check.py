@@ -19,6 +19,7 @@ from ..errors import ModelError, PropertyError, UsageError
 from ..properties import UserProperty
 from ..result import LabelCount, PropertyResult, Witness
 from ..scenario import Scenario
+from ..stop_reason import OUT_OF_MEMORY
 from .applicability import needs_transmissions
 from .closure import Closure
 from .confirmation import AnyClosure, Confirmation, confirm, shorten
@@ -120,7 +121,7 @@ class Check:
                 for bit, item in self._items().items():
                     self.confirmed[bit] = confirm(self.closure, bit, item, watch, self.scenario)
         except (BrokenOff, MemoryError):  # what was found so far stays
-            self.watch.reason = self.watch.reason or "memory is exhausted"
+            self.watch.reason = self.watch.reason or OUT_OF_MEMORY
 
     def raise_failure(self) -> None:
         """Raise the error of the model or property again, as FailedCall if the call may not occur in a real run."""
@@ -148,9 +149,9 @@ class Check:
         try:
             self.closure.run()
         except MemoryError:
-            self.watch.reason = "memory is exhausted"
+            self.watch.reason = OUT_OF_MEMORY
         except BrokenOff as broken:
-            self.watch.reason = f"{self.watch.reason}; {broken}"
+            self.watch.record(broken)
         except (ModelError, PropertyError) as error:
             self.failure = error
 

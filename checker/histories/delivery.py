@@ -8,6 +8,7 @@ from ..engine.enabled_actions import FIFO_DELIVERY
 from ..engine.limits import BrokenOff
 from ..engine.local_verdicts import NEEDLESS_DELAY
 from ..result import PropertyResult
+from ..stop_reason import OUT_OF_MEMORY
 from .closure import Closure
 from .protocol import ProtocolClosure
 from .standstill import has_standstill, mark_resting, may_idle_for_ever, stays_held
@@ -49,7 +50,7 @@ def _by_transmissions(closure: ProtocolClosure) -> PropertyResult:
     try:
         return _by_standstills(closure.with_all_coexisting())
     except (BrokenOff, MemoryError):
-        closure.watch.reason = closure.watch.reason or "memory is exhausted"
+        closure.watch.reason = closure.watch.reason or OUT_OF_MEMORY
         return PropertyResult("Delivery", "incomplete")
 
 

@@ -18,6 +18,7 @@ from ..engine.enabled_actions import Missing
 from ..engine.limits import Watch
 from ..engine.property_bits import UserJudge
 from ..engine.space import StateSpace
+from ..stop_reason import Stopped, StopReason
 from .protocol_network import drop_too_faulty, take_crashes, take_receipts
 from .protocol_pairing import file_parcels, file_parts, file_transmissions, pair_parcels, pair_parts
 from .protocol_steps import intern_knowledge, intern_part, take_internals, take_sends
@@ -31,7 +32,10 @@ PAIRS = 1 << 14
 LINKED_COST = 6
 """A part takes as long as one global state, or so many if frontiers that know all sends must be linked (measured)."""
 
-ENDLESS = "a process may transmit the same packets again and again, so its history grows without end"
+ENDLESS = Stopped(
+    "a process may transmit the same packets again and again, so its history grows without end",
+    StopReason.UNBOUNDED_HISTORY,
+)
 
 
 class ProtocolClosure:

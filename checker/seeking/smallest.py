@@ -17,6 +17,7 @@ from ..properties import UserProperty, name_of
 from ..result import Witness
 from ..run import Run
 from ..run.explanations import explain_lasso, taken_and_explained
+from ..stop_reason import INTERRUPTED, is_interrupt
 from ..trace import Trace, record
 from .intents import Followed
 from .shrinking import Shrinking, measure
@@ -118,8 +119,8 @@ def shrink_trace(
     if explore_seconds is not None and watch.reason is None:
         exhausting = Exhausting(loaded, item, explore_seconds, on_progress)
         found, answers = _exhausted(shrinking, exhausting, found)
-    if any(answer.why == "interrupted" for answer in answers.values()):
-        watch.reason = "interrupted"
+    if any(is_interrupt(answer.why) for answer in answers.values()):
+        watch.reason = INTERRUPTED
     small = recorded(loaded, found, item, SOURCE)
     spent = perf_counter() - started
     return Shrunk(small, before, measure(found)[:4], shrinking.tried, watch.reason, spent, answers)
@@ -131,7 +132,7 @@ def _exhausted(shrinking: Shrinking, exhausting: Exhausting, found: Followed) ->
         answers: dict[str, Answer] = {}
         for question in QUESTIONS:
             answers[question] = answer = getattr(exhausting, f"fewer_{question}")(found)
-            if answer.witness is not None or answer.why == "interrupted":
+            if answer.witness is not None or is_interrupt(answer.why):
                 break
         if answer.witness is None or answer.bounds is None:
             return found, answers

@@ -7,13 +7,18 @@ from collections.abc import Callable
 
 from rich.text import Text
 
+from precede.proofs.answering import TimeIsUp
 from precede.proofs.bounded import Bounds as Runs
 from precede.proofs.bounded import search
 
 from ..errors import UsageError
 from ..question import MOST_STEPS, MOST_Z3_PROCESSES, Question
 from ..report import aligned, assumptions, unchecked_order
+from ..stop_reason import Stopped, StopReason
 from .bounded import BoundedResult, algorithm_of, judged, witness_of
+
+REASONS: dict[object, StopReason] = {KeyboardInterrupt: StopReason.INTERRUPT, TimeIsUp: StopReason.TIME_LIMIT}
+"""The stop reason for each type of exception that ends the search."""
 
 
 def search_steps(
@@ -39,7 +44,9 @@ def search_steps(
     )
     taken = time.perf_counter() - started
     witnesses = {found.name: witness_of(calls, bounds, found) for found in findings if found.is_violated}
-    stopped = next((found.stopped for found in findings if found.stopped), None)
+    stopped = next(
+        (Stopped(f.stopped, REASONS.get(f.stopped_by, StopReason.OTHER)) for f in findings if f.stopped), None
+    )
     return BoundedResult(calls, bounds, steps, findings, witnesses, stopped, taken)
 
 

@@ -24,6 +24,7 @@ from ..history import Past
 from ..progress import Progress
 from ..properties import UserProperty
 from ..question import BY_STATES, Question
+from ..stop_reason import Stopped, StopReason, is_interrupt
 from .minimal_result import INTERRUPT, KINDS, MISSING, REDUNDANT, Facts, Held, Minimal, Wrong, counted
 from .past_as_run import Names, cut_of, cut_of_copy, is_ordered, renamed, up_to_names
 
@@ -92,7 +93,7 @@ def minimal(
     found.held = Counter(held.kind for held in recorder.found)
     groups = by_past(recorder.found)
     found.pasts = len(groups)
-    if (found.stopped or "").startswith("interrupted"):
+    if is_interrupt(found.stopped):
         found.stopped = INTERRUPT
         found.seconds = time.monotonic() - started
         return found
@@ -144,7 +145,7 @@ def _look_at_all(
                 except Undecided as reason:
                     undecided.append(str(reason))
     except TimeIsUp:
-        found.stopped = "the time limit"
+        found.stopped = Stopped("the time limit", StopReason.TIME_LIMIT)
     except KeyboardInterrupt:
         found.stopped = INTERRUPT
     if undecided and found.stopped is None:

@@ -13,6 +13,7 @@ from ..calls import ModelCalls
 from ..errors import HOLDS, INCOMPLETE, VIOLATED
 from ..event_text import name
 from ..formats import MINIMAL
+from ..stop_reason import Stopped, StopReason
 from .past_as_run import holder_text, moves_text
 
 if TYPE_CHECKING:
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 Facts = frozenset[Fact]
 MISSING, REDUNDANT = "missing", "redundant"
 KINDS = ("states", "copies")
-INTERRUPT = "an interrupt"
+INTERRUPT = Stopped("an interrupt", StopReason.INTERRUPT)
 """What `Minimal.stopped` is after Ctrl-C."""
 
 

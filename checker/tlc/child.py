@@ -14,12 +14,11 @@ from types import FrameType
 
 from ..portable import current_memory, kill_group
 from ..progress import Progress
+from ..stop_reason import INTERRUPTED, time_is_up
 from .output import TlcOutput
 
 OnProgress = Callable[[Progress], None]
 TICK_SECONDS = 0.1
-INTERRUPTED = "interrupted"
-"""What `Child.stopped` is after Ctrl-C or a request to terminate."""
 SUCCESS = 0
 VIOLATIONS = (11, 12, 13)
 """TLC's exit codes after a violation."""
@@ -85,7 +84,7 @@ class Child:
                     time.sleep(TICK_SECONDS / 10)
                 self._report(process.pid)
                 if self.time_limit is not None and time.monotonic() - self.started > self.time_limit:
-                    self.stopped = f"the time limit of {self.time_limit:g} s was reached"
+                    self.stopped = time_is_up(self.time_limit)
         except KeyboardInterrupt:
             self.stopped = INTERRUPTED
         finally:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import NoReturn
 
 from ..errors import ConfigurationError, EnvironmentProblem, ModelError, SpecificationError
+from ..stop_reason import Stopped, StopReason
 from .child import Child
 
 PARSE_ERROR, CONFIGURATION_ERROR, FALSE_ASSUMPTION = 150, 151, 10
@@ -23,7 +24,7 @@ def why_incomplete(run: Child) -> str:
         return run.stopped
     output, code = run.output, run.end.code
     if output.out_of_memory or "OutOfMemoryError" in run.end.error_text:
-        return "TLC ran out of memory"
+        return Stopped("TLC ran out of memory", StopReason.MEMORY)
     if code == PARSE_ERROR:
         raise SpecificationError(f"TLC cannot parse the specification: {_parse_error(output.free_text)}")
     if code in (CONFIGURATION_ERROR, FALSE_ASSUMPTION):

@@ -15,6 +15,7 @@ from ..engine.property_bits import UserJudge
 from ..engine.space import StateSpace
 from ..history import Past
 from ..progress import Progress
+from ..stop_reason import INTERRUPTED
 
 if TYPE_CHECKING:
     from ..question import Question
@@ -44,4 +45,4 @@ def behaviours(question: Question, on_progress: Callable[[Progress], None] | Non
                 numbers.update(map(tuple, np.unique(pasts, axis=0).tolist()))
         watch.finished = True
         vectors = frozenset(tuple(decoder.past(number) for number in vector) for vector in numbers)
-        return Behaviours(vectors, None if search.complete else watch.reason or "interrupted")
+        return Behaviours(vectors, None if search.complete else watch.reason or INTERRUPTED)

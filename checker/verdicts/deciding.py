@@ -9,11 +9,12 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import PrecedeError
+from ..stop_reason import raise_if_interrupted
 from .deriving import Answer, answer_of, aspects_of, decides, verdict_of
 from .keeping import Kept, trace_of
 from .outcomes import Outcome, Ran
 from .rows import Evidence, Row
-from .tools import INTERRUPTED, Task, TaskOf, Tools
+from .tools import Task, TaskOf, Tools
 from .workers import Job, Workers, processes_for
 
 if TYPE_CHECKING:
@@ -215,8 +216,7 @@ class Session:
         if run.task.key in self._ran:
             return self._ran[run.task.key]
         ran = find(run)
-        if ran.stopped is not None and ran.stopped.startswith(INTERRUPTED):
-            raise KeyboardInterrupt
+        raise_if_interrupted(ran.stopped)
         self._ran[run.task.key] = ran
         return ran
 

@@ -12,6 +12,7 @@ from ..exploration import examine
 from ..properties import select_properties
 from ..report import assumptions
 from ..result import Result, Witness
+from ..stop_reason import is_interrupt
 from .outcomes import Outcome, Ran
 from .tools import Tools
 
@@ -59,7 +60,7 @@ class Check:
         properties = select_properties(names, calls.model, calls.loaded.name)
         result = examine(replace(self.question, properties=properties), tools.show)
         engine = "walks" if is_random else result.engine
-        interrupted = result.stopped is not None and result.stopped.startswith("interrupted")
+        interrupted = is_interrupt(result.stopped)
         stopped = result.stopped if interrupted or (not is_random and not result.complete) else None
         return Ran(engine, self._outcomes(result), self.bound, result.seconds, stopped=stopped)
 
@@ -114,7 +115,7 @@ class Seek:
             trace = found.trace
             explanation = trace.violation.explanation if trace.violation else ""
             outcomes[name] = Outcome("violated", len(trace.steps), explanation=explanation, trace=partial(_same, trace))
-        stopped = result.sought.stopped if result.sought.stopped.startswith("interrupted") else None
+        stopped = result.sought.stopped if is_interrupt(result.sought.stopped) else None
         return Ran("seek", outcomes, self.bound, result.sought.seconds, stopped=stopped)
 
 

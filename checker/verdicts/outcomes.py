@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ..stop_reason import Stopped, StopReason, reason_of
 from .rows import Expected
 
 if TYPE_CHECKING:
@@ -63,15 +64,16 @@ def as_text(ran: Ran) -> str:
         name: [o.verdict, o.steps, o.figure, o.explanation, o.shortest, o.trace is not None]
         for name, o in ran.outcomes.items()
     }
-    whole = [ran.engine, outcomes, ran.bound, ran.seconds, ran.assumptions, ran.stopped]
+    reason = reason_of(ran.stopped) or StopReason.OTHER
+    whole = [ran.engine, outcomes, ran.bound, ran.seconds, ran.assumptions, ran.stopped, reason.value]
     return json.dumps(whole, default=lambda number: number.item())  # of numpy
 
 
 def ran_of(text: str, trace_of: Callable[[str], Trace]) -> Ran:
     """The inverse of `as_text`. `trace_of` recomputes a trace when it is needed."""
-    engine, found, bound, seconds, assumptions, stopped = json.loads(text)
+    engine, found, bound, seconds, assumptions, stopped, reason = json.loads(text)
     outcomes = {
         name: Outcome(verdict, steps, figure, explanation, shortest, partial(trace_of, name) if has_trace else None)
         for name, (verdict, steps, figure, explanation, shortest, has_trace) in found.items()
     }
-    return Ran(engine, outcomes, bound, seconds, tuple(assumptions), stopped)
+    return Ran(engine, outcomes, bound, seconds, tuple(assumptions), stopped and Stopped(stopped, StopReason(reason)))

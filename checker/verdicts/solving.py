@@ -11,10 +11,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..errors import EnvironmentProblem, UsageError
+from ..question import Question
 from ..report import assumptions
 from ..result import Witness
 from .outcomes import Outcome, Ran
-from .tools import INTERRUPTED, Tools, short_java
+from .tools import Tools, short_java
 
 if TYPE_CHECKING:
     from precede.proofs.proving import Prover
@@ -100,24 +101,11 @@ class BoundedRuns:
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
         """Search."""
-        from precede.proofs.bounded import Bounds as Runs
-        from precede.proofs.bounded import search
+        from ..symbolic.bounded_search import search_steps
 
-        from ..symbolic.bounded import BoundedResult, algorithm_of, judged, witness_of
-
-        algorithm = algorithm_of(self.calls)
-        runs = Runs(self.bounds.processes, self.sends, self.bounds.dests, self.bounds.channel)
-        started = time.perf_counter()
-        findings = search(
-            algorithm, runs, judged(names, algorithm), self.steps, time_limit=self.time_limit,
-            on_depth=lambda depth, name: tools.text(f"runs of {depth} steps, {name}"),
-        )  # fmt: skip
-        witnesses = {f.name: witness_of(self.calls, self.bounds, f) for f in findings if f.is_violated}
-        seconds = time.perf_counter() - started
-        stopped = next((found.stopped for found in findings if found.stopped), None)
-        result = BoundedResult(self.calls, self.bounds, self.steps, findings, witnesses, stopped, seconds)
-        stopped = INTERRUPTED if stopped == "an interrupt" else stopped
-        return Ran("Z3", self._outcomes(result), self.bound, seconds, stopped=stopped)
+        question = Question(self.calls, self.bounds, tuple(names))
+        result = search_steps(question, self.steps, self.sends, self.time_limit, tools.text)
+        return Ran("Z3", self._outcomes(result), self.bound, result.seconds, stopped=result.stopped)
 
     def _outcomes(self, result: BoundedResult) -> dict[str, Outcome]:
         found = {}
@@ -172,8 +160,7 @@ class SmallestSets:
         whole = document["verdict"] if document["complete"] or document["verdict"] == "violated" else "incomplete"
         text = "; ".join(document[k]["explanation"] for k in ("missing", "redundant") if document[k]["explanation"])
         outcome = Outcome(whole, explanation=text)
-        return Ran("Z3", {"minimal": outcome}, self.bound, time.perf_counter() - started,
-                   stopped=INTERRUPTED if found.stopped == "an interrupt" else found.stopped)  # fmt: skip
+        return Ran("Z3", {"minimal": outcome}, self.bound, time.perf_counter() - started, stopped=found.stopped)
 
 
 @dataclass(frozen=True)

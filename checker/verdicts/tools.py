@@ -12,9 +12,6 @@ from ..progress import Progress, progress_text
 from .outcomes import Ran
 from .rows import Evidence, Row
 
-INTERRUPTED = "interrupted"
-"""The start of `Ran.stopped` after Ctrl-C."""
-
 SEEDS = 3
 """Seeds of Z3 that must agree, as in `precede prove`."""
 

@@ -43,6 +43,8 @@ class Finding:
     seconds: float
     stopped: str | None = None
     happens: frozenset[str] = frozenset()
+    stopped_by: type[BaseException] | None = None
+    """The type of the exception that stopped the search."""
 
     @property
     def is_violated(self) -> bool:
@@ -67,17 +69,21 @@ def search(
     """
     names = [*dict.fromkeys(properties)]
     found = _Search(algorithm, bounds, names, seed)
-    stopped = None
+    stopped: str | None = None
+    cause: type[BaseException] | None = None
     try:
         with signals_between_questions():
             found.go_on(steps, None if time_limit is None else time.monotonic() + time_limit, on_depth)
     except TimeIsUp:
-        stopped = "the time limit"
+        stopped, cause = "the time limit", TimeIsUp
     except Undecided as reason:
-        stopped = f"a question that Z3 does not answer ({reason})"
+        stopped, cause = f"a question that Z3 does not answer ({reason})", Undecided
     except KeyboardInterrupt:
-        stopped = "an interrupt"
-    left = {name: replace(last, stopped=stopped) if last.steps < steps else last for name, last in found.open.items()}
+        stopped, cause = "an interrupt", KeyboardInterrupt
+    left = {
+        name: replace(last, stopped=stopped, stopped_by=cause) if last.steps < steps else last
+        for name, last in found.open.items()
+    }
     happens = frozenset(found.happens)
     return tuple(replace({**found.violated, **left}[name], happens=happens) for name in names)
 

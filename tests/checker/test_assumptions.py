@@ -23,6 +23,7 @@ from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem, ModelError
 from precede.checker.formats import ASSUMPTIONS
 from precede.checker.result import PropertyResult, Result, SendEvent, Witness
+from precede.checker.stop_reason import INTERRUPTED
 from precede.models.catalog import CATALOG
 
 RECOMPUTED = (
@@ -187,7 +188,7 @@ def test_a_model_that_fails_without_faults_is_an_error(tmp_path):
 
 
 def test_ctrl_c_in_an_exploration_ends_the_computation(monkeypatch):
-    monkeypatch.setattr(assumptions, "examine", lambda *_, **__: found("interrupted"))
+    monkeypatch.setattr(assumptions, "examine", lambda *_, **__: found(INTERRUPTED))
     with pytest.raises(KeyboardInterrupt):
         next(compute("rst"))
 

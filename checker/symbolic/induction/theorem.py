@@ -13,7 +13,6 @@ from precede.proofs.answering import signals_between_questions
 
 from ...answer import Answer, answer
 from ...engine import Limits
-from ...engine.limits import too_many_states
 from ...errors import STUCK, VIOLATED, UsageError
 from ...progress import progress_text
 from ...properties import UserProperty, name_of, select_properties
@@ -23,6 +22,7 @@ from ...seeking.blocked_senders import find_blocked_sender
 from ...seeking.found import seek
 from ...seeking.shrinking import Shrinking
 from ...seeking.smallest import recorded
+from ...stop_reason import INTERRUPTED, Stopped, StopReason
 from ..lifting.algorithm import CONTROL, STATE
 from ..lifting.values import Outside
 from ..long_runs import run_long
@@ -80,7 +80,11 @@ def prove_model(
     try:
         _Attempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text).run()
     except (TimeoutError, KeyboardInterrupt) as stop:
-        outcome.stopped = "the time limit was reached" if isinstance(stop, TimeoutError) else "interrupted"
+        outcome.stopped = (
+            Stopped("the time limit was reached", StopReason.TIME_LIMIT)
+            if isinstance(stop, TimeoutError)
+            else INTERRUPTED
+        )
         outcome.outside = None  # one theory may have refused the model, but another was still being tried
     except Outside as error:
         outcome.outside = error
@@ -126,7 +130,7 @@ class _Attempt:
         judged = [*question.properties, *(h for h in self.hints if h.name not in outcome.names)]
         ways, ahead = tee(approaches(question, self.hints, self._tick))
         first = self._explored(question, judged, None if self.loaded.model.direct else FIRST_STATES)
-        if first.result.verdict == "incomplete" and first.result.stopped == too_many_states(FIRST_STATES):
+        if first.result.verdict == "incomplete" and first.result.stop_reason is StopReason.STATE_LIMIT:
             if all(isinstance(way, Outside) for way in ahead):
                 self._follow(next(ways))
                 return
