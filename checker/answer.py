@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
@@ -30,6 +30,17 @@ class Answer:
 
     question: Question
     result: Result
+    verbose: bool = True
+    """Whether the text includes the tables of counts and labels."""
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the result."""
+        return self.result.exit_code
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        return self.result.as_json()
 
     @cached_property
     def trace(self) -> Trace | None:
@@ -45,12 +56,9 @@ class Answer:
             scenario=asked.scenario,
         )  # fmt: skip
 
-    def result_lines(self, verbose: bool = True) -> list[Text]:
-        """The verdict, with what was covered; `verbose` adds the tables of counts and labels."""
-        return result_lines(self.result, self.question.calls.model.title, verbose)
-
-    def run_lines(self) -> Iterator[str | Text]:
-        """The shortest counterexample, step by step; nothing without one."""
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the verdict with what was covered, then the shortest counterexample step by step."""
+        yield from result_lines(self.result, self.question.calls.model.title, self.verbose)
         worst, trace = first_violation(self.result), self.trace
         if worst is not None and worst.witness is not None and trace is not None:
             from .trace.text import show_run

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from dataclasses import asdict, dataclass
 from itertools import combinations
-from typing import Any
+from typing import Any, Literal, get_args
 
 from precede.models import Sets
 
 from .errors import ConfigurationError, UsageError
 
-DESTS = ("unicast", "multicast", "broadcast", "groups")
-CHANNELS = ("unordered", "fifo", "fifo-delivery", "fifo-arrival", "rendezvous")
-SELF = ("forbidden", "network", "at-send")
+Dests = Literal["unicast", "multicast", "broadcast", "groups"]
+Channel = Literal["unordered", "fifo", "fifo-delivery", "fifo-arrival", "rendezvous"]
+SelfAddressed = Literal["forbidden", "network", "at-send"]
+DESTS: tuple[str, ...] = get_args(Dests)
+CHANNELS: tuple[str, ...] = get_args(Channel)
+SELF: tuple[str, ...] = get_args(SelfAddressed)
 MOST_PROCESSES = 62
 MOST_SENDS = 2000
 MOST_MULTICASTING = 12

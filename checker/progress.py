@@ -6,6 +6,7 @@ import os
 import shutil
 import sys
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from types import TracebackType
@@ -88,3 +89,8 @@ class ProgressLine:
         width = shutil.get_terminal_size().columns
         self._stream.write(CLEAR + text[: width - 1])
         self._stream.flush()
+
+
+def text_callback(line: ProgressLine | None) -> Callable[[str], None]:
+    """Return the function that shows a string on `line`; without a line, one that does nothing."""
+    return (lambda text: None) if line is None else line.text

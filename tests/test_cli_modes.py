@@ -7,7 +7,7 @@ import pytest
 from click.shell_completion import ShellComplete
 
 from precede.checker.cli import cli, run
-from precede.checker.cli.overview import GROUPS
+from precede.checker.cli.overview import GROUPS, OPTION_GROUPS
 from precede.models.catalog import CLASSES
 
 MEASURED = re.compile(r'"\w*(seconds|memory|factor)\w*": [\d.e-]+|"explanation": .*')
@@ -43,7 +43,7 @@ def test_a_mode_answers_as_its_hidden_command(mode, command, rest, code, capsys)
         ("check ks --steps 3", "--steps needs --engine z3"),
         ("check ks --runs 3", "--runs needs --search directed"),
         ("check ks --engine z3 --lose 1", "--lose cannot be used with --engine z3"),
-        ("check ks --engine z3 --steps 99", "1<=x<=40"),
+        ("check ks --engine z3 --steps 99", "--steps 99: give 1 to 40"),
         ("check ks --sizes --search dfs", "--search cannot be used with --sizes"),
         ("bench --rounds 2", "--rounds needs a range of sends"),
         ("bench --sends many", "write a number such as 5, or a range"),
@@ -55,6 +55,19 @@ def test_no_option_is_ignored(line, reason, capsys):
     assert run(line.split()) == 2
     (error,) = capsys.readouterr().err.splitlines()
     assert reason in error
+
+
+def test_prove_accepts_every_channel_that_the_function_accepts(capsys):
+    code, out = said("prove synchronous --channel rendezvous --sends 2 --seeds 1 --json -", capsys)
+    assert (code, json.loads(out)["verdict"]) == (0, "proved")
+
+
+def test_the_help_of_check_lists_every_option_in_one_group(capsys):
+    grouped = " ".join(OPTION_GROUPS.values()).split()
+    flags = [each.opts[-1] for each in cli.commands["check"].params if each.name != "model"]
+    assert sorted(grouped) == sorted([*flags, "--help"])
+    _, sections = said("check --help", capsys)[1].split("Model and properties:")
+    assert re.findall(r"^  (?:-\w, )?(--[a-z-]+)", sections, re.MULTILINE) == grouped
 
 
 def test_claims_and_readings_are_decided_together(capsys):

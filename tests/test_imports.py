@@ -75,5 +75,5 @@ def test_models_and_proofs_never_import_the_checker():
 
 def test_the_checker_reaches_the_proofs_in_few_places():
     users = {name for name, other in imports() if name.startswith(CHECKER) and other.startswith("precede.proofs")}
-    allowed = ("symbolic.", "verdicts.solving", "verdicts.keeping", "cli.prove")
+    allowed = ("symbolic.", "verdicts.solving", "verdicts.keeping")
     assert [name for name in users if not name.removeprefix(CHECKER).startswith(allowed)] == []

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from math import inf
 from typing import Any
 
@@ -12,14 +13,8 @@ from ..errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE
 from ..formats import SILENCE
 from ..question import Question
 from ..report import aligned, assumptions
+from ..trace import Trace
 from .silence import Silence
-
-
-def exit_code(found: Silence) -> int:
-    """As for Delivery: 11 or 13 if a silence need never end, else 3 if the search was stopped, else 0."""
-    if found.is_endless:
-        return STUCK if found.is_stuck else UNFAIR_CYCLE
-    return INCOMPLETE if found.stopped else HOLDS
 
 
 def conclusion(found: Silence) -> str:
@@ -36,43 +31,67 @@ def conclusion(found: Silence) -> str:
     return f"within this bound, every silence ends{unaffected}"
 
 
-def silence_lines(question: Question, found: Silence) -> Iterator[Text]:
-    """The question, the table of rounds, the conclusion and the run."""
-    loaded, title = question.calls.loaded, question.calls.model.title
-    yield Text(f"{loaded.name}: {title}" if title else loaded.name)
-    yield Text(f"a process wants to send after any run of {assumptions(question.bounds)}\n")
-    at_least = "at least " if found.stopped else ""
-    rows = [[str(k), "for ever" if rounds == inf else f"{at_least}{rounds}"] for k, rounds in enumerate(found.rounds)]
-    yield from aligned([["further sends of the others", "longest silence in rounds"], *rows], right=[0, 1])
-    yield Text(f"\n{conclusion(found)}")
-    if found.stopped:
-        yield Text(f"incomplete: {found.stopped}; longer silences may exist", style="bold yellow")
-    yield Text("a round lasts until the packets in transit at its start are received or have to wait")
-    yield Text(f"visited {found.states:,} states in {found.seconds:.2f} s")
-    yield from (Text(f"note: {note}") for note in question.notes)
-    if found.trace and found.message:
-        p, dests = found.message.sender, ",".join(map(str, sorted(found.message.dests)))
-        lines = [f"{number:4}  {step.label}" for number, step in enumerate(found.trace.steps, 1)]
-        lines.insert(found.begins, f"      from here on, process {p} wants to send to {dests}")
-        ending = "the run can go on like this for ever" if found.is_endless else "the last round of the silence begins"
-        lines.append(f"      {'nothing more happens unless another process sends' if found.is_stuck else ending}")
-        yield Text("\n".join(["\na run with the longest silence found\n", *lines]))
+@dataclass(frozen=True)
+class SilenceReport:
+    """The result of `check --silence`."""
 
+    problem: Question
+    result: Silence
 
-def silence_json(question: Question, found: Silence) -> dict[str, Any]:
-    """The document of `--json`."""
-    return SILENCE.document(
-        model=question.calls.loaded.name,
-        readings=question.calls.loaded.readings,
-        bounds=question.bounds.as_json(),
-        verdict="violated" if found.is_endless else "incomplete" if found.stopped else "holds",
-        complete=found.stopped is None,
-        stopped=found.stopped,
-        exit_code=exit_code(found),
-        rounds=[None if rounds == inf else rounds for rounds in found.rounds],
-        process=found.message.sender if found.message else None,
-        begins=found.begins,
-        steps=[step.label for step in found.trace.steps] if found.trace else [],
-        states=found.states,
-        seconds=round(found.seconds, 3),
-    )
+    @property
+    def trace(self) -> Trace | None:
+        """A run with the longest silence found, if there is one."""
+        return self.result.trace
+
+    @property
+    def exit_code(self) -> int:
+        """As for Delivery: 11 or 13 if a silence need never end, else 3 if the search was stopped, else 0."""
+        if self.result.is_endless:
+            return STUCK if self.result.is_stuck else UNFAIR_CYCLE
+        return INCOMPLETE if self.result.stopped else HOLDS
+
+    def lines(self) -> Iterator[Text]:
+        """Yield the bounds, the table of rounds, the conclusion and the run."""
+        problem, found = self.problem, self.result
+        loaded, title = problem.calls.loaded, problem.calls.model.title
+        yield Text(f"{loaded.name}: {title}" if title else loaded.name)
+        yield Text(f"a process wants to send after any run of {assumptions(problem.bounds)}\n")
+        at_least = "at least " if found.stopped else ""
+        rows = [
+            [str(k), "for ever" if rounds == inf else f"{at_least}{rounds}"] for k, rounds in enumerate(found.rounds)
+        ]
+        yield from aligned([["further sends of the others", "longest silence in rounds"], *rows], right=[0, 1])
+        yield Text(f"\n{conclusion(found)}")
+        if found.stopped:
+            yield Text(f"incomplete: {found.stopped}; longer silences may exist", style="bold yellow")
+        yield Text("a round lasts until the packets in transit at its start are received or have to wait")
+        yield Text(f"visited {found.states:,} states in {found.seconds:.2f} s")
+        yield from (Text(f"note: {note}") for note in problem.notes)
+        if found.trace and found.message:
+            p, dests = found.message.sender, ",".join(map(str, sorted(found.message.dests)))
+            lines = [f"{number:4}  {step.label}" for number, step in enumerate(found.trace.steps, 1)]
+            lines.insert(found.begins, f"      from here on, process {p} wants to send to {dests}")
+            ending = (
+                "the run can go on like this for ever" if found.is_endless else "the last round of the silence begins"
+            )
+            lines.append(f"      {'nothing more happens unless another process sends' if found.is_stuck else ending}")
+            yield Text("\n".join(["\na run with the longest silence found\n", *lines]))
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        problem, found = self.problem, self.result
+        return SILENCE.document(
+            model=problem.calls.loaded.name,
+            readings=problem.calls.loaded.readings,
+            bounds=problem.bounds.as_json(),
+            verdict="violated" if found.is_endless else "incomplete" if found.stopped else "holds",
+            complete=found.stopped is None,
+            stopped=found.stopped,
+            exit_code=self.exit_code,
+            rounds=[None if rounds == inf else rounds for rounds in found.rounds],
+            process=found.message.sender if found.message else None,
+            begins=found.begins,
+            steps=[step.label for step in found.trace.steps] if found.trace else [],
+            states=found.states,
+            seconds=round(found.seconds, 3),
+        )

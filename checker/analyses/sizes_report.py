@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Any
 
 from rich.text import Text
@@ -11,34 +13,65 @@ from ..formats import SIZES
 from ..question import Question
 from ..report import aligned, assumptions
 from ..trace import Trace, record
+from ..trace.text import show_run
 from .sizes import NO_SIZE, Measured, Sizes, as_json
 
 NOTHING_MEASURED = "no packet was in transit in any run, so nothing was measured"
+
+
+@dataclass(frozen=True)
+class SizesReport:
+    """The result of `check --sizes`; `trace` is a shortest run to a largest packet."""
+
+    problem: Question
+    result: Sizes
+    trace: Trace | None
+
+    @property
+    def exit_code(self) -> int:
+        """3 if the search was stopped or no packet was measured, else 0."""
+        return HOLDS if self.result.complete and not self.result.is_empty else INCOMPLETE
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the model, the bounds, the table of sizes and the run to a largest packet."""
+        calls, sizes = self.problem.calls, self.result
+        yield f"{calls.loaded.name}: {calls.model.title}" if calls.model.title else calls.loaded.name
+        yield assumptions(self.problem.bounds)
+        if sizes.stopped:
+            yield Text(f"incomplete: {sizes.stopped}; larger ones may exist", style="bold yellow")
+        rows = [["", "distinct", "measure", "least", "mean", "most"], *spread_rows("packets", sizes.packets)]
+        if sizes.signals.count:
+            rows += spread_rows("signals", sizes.signals)
+        yield ""
+        yield from aligned(rows, right=[1, 3, 4, 5])
+        yield f"  over {sizes.distinct_states:,} distinct global states, {sizes.seconds:.2f} s of search"
+        yield from (f"note: {note}" for note in remarks(self.problem, sizes))
+        if self.trace and sizes.largest:
+            yield f"\na shortest run to a packet of {sizes.largest.size} {sizes.largest.measure}\n"
+            yield show_run(self.trace, differences=True)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        loaded, sizes = self.problem.calls.loaded, self.result
+        return SIZES.document(
+            model=loaded.name,
+            readings=loaded.readings,
+            bounds=self.problem.bounds.as_json(),
+            complete=sizes.complete,
+            stopped=sizes.stopped,
+            exit_code=self.exit_code,
+            distinct_states=sizes.distinct_states,
+            **as_json(sizes),
+            largest=largest_json(sizes, self.trace),
+            seconds=round(sizes.seconds, 3),
+            notes=remarks(self.problem, sizes),
+        )
 
 
 def run_to_largest(question: Question, measured: Sizes) -> Trace | None:
     """A shortest run to a largest packet; None if nothing was measured."""
     worst = measured.largest
     return record(question.calls, question.bounds, worst.schedule, source="precede sizes") if worst else None
-
-
-def sizes_json(question: Question, measured: Sizes, trace: Trace | None) -> dict[str, Any]:
-    """The document of `--json`; `trace` is the run to a largest packet."""
-    calls, bounds = question.calls, question.bounds
-    code = HOLDS if measured.complete and not measured.is_empty else INCOMPLETE
-    return SIZES.document(
-        model=calls.loaded.name,
-        readings=calls.loaded.readings,
-        bounds=bounds.as_json(),
-        complete=measured.complete,
-        stopped=measured.stopped,
-        exit_code=code,
-        distinct_states=measured.distinct_states,
-        **as_json(measured),
-        largest=largest_json(measured, trace),
-        seconds=round(measured.seconds, 3),
-        notes=remarks(question, measured),
-    )
 
 
 def remarks(question: Question, measured: Sizes) -> list[str]:
@@ -59,23 +92,6 @@ def largest_json(measured: Sizes, trace: Trace | None) -> dict[str, Any] | None:
         "trace_length": len(worst.schedule),
         "steps": [step.label for step in trace.steps],
     }
-
-
-def size_lines(question: Question, measured: Sizes) -> list[Text]:
-    """Model, bound and the table of sizes."""
-    loaded, title = question.calls.loaded, question.calls.model.title
-    lines = [Text(f"{loaded.name}: {title}" if title else loaded.name), Text(assumptions(question.bounds))]
-    if measured.stopped:
-        lines.append(Text(f"incomplete: {measured.stopped}; larger ones may exist", style="bold yellow"))
-    rows: list[list[str]] = [["", "distinct", "measure", "least", "mean", "most"]]
-    rows += spread_rows("packets", measured.packets)
-    if measured.signals.count:
-        rows += spread_rows("signals", measured.signals)
-    lines += [Text(), *aligned(rows, right=[1, 3, 4, 5])]
-    lines.append(
-        Text(f"  over {measured.distinct_states:,} distinct global states, {measured.seconds:.2f} s of search")
-    )
-    return [*lines, *(Text(f"note: {note}") for note in remarks(question, measured))]
 
 
 def spread_rows(name: str, measured: Measured) -> list[list[str]]:

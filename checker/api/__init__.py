@@ -9,7 +9,9 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from .model_check import Checked, Property, check, several
+    from .model_check import Property, check
+    from .results import Checked
+    from .validation import several
 
 __all__ = ["Checked", "Property", "check", "several"]
 

@@ -1,87 +1,269 @@
-"""`from precede import check`: the command `precede check` as a function, for tests, notebooks and programs."""
+"""Bounded model checking: `CheckOptions`, the dispatcher `run_check`, and `precede.check`.
+
+The command line imports this module at start-up, so each mode imports its engine only when it runs.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
-from dataclasses import replace
-from inspect import signature
-from numbers import Integral, Real
+from dataclasses import dataclass, replace
+from enum import Enum
+from functools import cached_property
 from pathlib import Path
-from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Self
-
-import click
+from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.models import Model
 
-from ..answer import answer
-from ..cli.check import check as command
-from ..cli.check_modes import DIRECTED, SIZES, Z3, Mode, mode_of
-from ..cli.options import Seconds, Size
-from ..engine.limits import Limits, signals_passed_on
+from ..bounds import CHANNELS, DESTS, SELF, Channel, Dests, SelfAddressed
 from ..errors import UsageError
-from ..programs.model import program_of
-from ..question import DEFAULT_RUNS, DEFAULT_STEPS, SENDS_BEFORE_SILENCE, Question, Search, ask
-from ..result import Result
+from ..progress import STARTING, Progress, ProgressLine, text_callback
+from ..question import (
+    DEFAULT_RUNS,
+    DEFAULT_STEPS,
+    MOST_STEPS,
+    MOST_Z3_PROCESSES,
+    SENDS_BEFORE_SILENCE,
+    Question,
+    Search,
+    ask,
+)
 from ..stop_reason import raise_if_interrupted
+from .results import Checked, Report, save_trace
+from .validation import Duration, Integer, Rule, as_settings, changed_fields, flag_of, several, validate
 
 if TYPE_CHECKING:
-    from ..trace import Trace
+    from ..programs import Program
 
 Property = str | Callable[..., bool]
+Engine = Literal["auto", "histories", "states", "z3"]
+SearchOrder = Literal["bfs", "dfs", "random", "directed"]
 
 
-class Checked(str):
-    """The answer of `check`. As a text it is what the command prints, so that `assert result.holds, result` shows the
-    counterexample; it is true where the result holds."""
+class Mode(Enum):
+    """What a check does. The value is the flag that selects the mode."""
 
-    result: Any
-    """The engine's own result: a `Result`, unless Z3, directed search or sizes were asked for."""
-    json: dict[str, Any]
-    """What the command writes with `--json`. Each field is also an attribute, such as `distinct_states`."""
-    trace: Trace | None
-    """The shortest counterexample as a recorded run (for sizes, the run to a largest packet); None without one."""
+    EXPLORE = ""
+    SILENCE = "--silence"
+    SIZES = "--sizes"
+    Z3 = "--engine z3"
+    DIRECTED = "--search directed"
 
-    @classmethod
-    def of(cls, lines: Iterable[object], result: Any, json: dict[str, Any], trace: Trace | None) -> Self:
-        """An answer whose text consists of `lines`."""
-        checked = cls("\n".join(str(line) for line in lines))
-        checked.result, checked.json, checked.trace = result, json, trace
-        return checked
+
+_COMMON = {"model", "processes", "sends", "dests", "channel", "settings", "readings", "time_limit", "verbose"}
+_SYSTEM = _COMMON | {"groups", "self_addressed"}
+_ANY_RUN = _SYSTEM | {"sends_per_process", "duplicates", "losses", "crashes", "restarts"}
+_PROGRAM = {"program", "timers", "answer_limit"}
+_LIMITS = {"max_states", "memory_limit"}
+ACCEPTED = {
+    Mode.SILENCE: _SYSTEM | _LIMITS | {"silence"},
+    Mode.SIZES: _ANY_RUN | _PROGRAM | _LIMITS | {"sizes", "merge_states"},
+    Mode.Z3: _COMMON | {"engine", "steps", "properties"},
+    Mode.DIRECTED: _ANY_RUN | _PROGRAM | {"search", "runs", "seed", "properties"},
+}
+"""The fields that each special mode uses. It refuses the others, so that no option is silently ignored."""
+ONLY_IN = {"steps": Mode.Z3, "runs": Mode.DIRECTED}
+
+RULES: dict[str, Rule] = {
+    # `Bounds`, `program_of` and `measure_silence` check the ranges of these
+    **dict.fromkeys(("processes", "sends", "sends_per_process", "timers", "silence"), Integer()),
+    **dict.fromkeys(("duplicates", "losses", "crashes", "restarts"), Integer()),
+    **dict.fromkeys(("walks", "runs", "max_states", "memory_limit"), Integer(1)),
+    "steps": Integer(1, MOST_STEPS),
+    "seed": Integer(0, 2**63 - 1),
+    "time_limit": Duration(),
+    "answer_limit": Duration(),
+    "dests": DESTS,
+    "channel": CHANNELS,
+    "self_addressed": SELF,
+    "engine": get_args(Engine),
+    "search": get_args(SearchOrder),
+}
+Z3_RULES: dict[str, Rule] = {
+    "processes": Integer(2, MOST_Z3_PROCESSES),
+    "sends": Integer(1),
+    "dests": ("unicast", "multicast", "broadcast"),
+    "channel": ("unordered", "fifo", "fifo-delivery"),
+}
+
+
+@dataclass(frozen=True)
+class CheckOptions:
+    """The options of `precede check`. Raises UsageError for a value out of range, or one that the mode would ignore.
+
+    None selects a default that depends on the model or on the mode.
+    """
+
+    model: str | type[Model] | Model | None = None
+    program: str | Path | Sequence[str | Path] | None = None
+    merge_states: bool = False
+    timers: int | None = None
+    answer_limit: float | None = None
+    processes: int | None = None
+    sends: int | None = None
+    sends_per_process: int | None = None
+    dests: Dests | None = None
+    groups: str | None = None
+    channel: Channel | None = None
+    self_addressed: SelfAddressed = "forbidden"
+    duplicates: int = 0
+    losses: int = 0
+    crashes: int = 0
+    restarts: int = 0
+    settings: tuple[str, ...] = ()
+    readings: tuple[str, ...] = ()
+    properties: tuple[Property, ...] = ()
+    scenario: Path | None = None
+    engine: Engine = "auto"
+    steps: int | None = None
+    fingerprints: bool = False
+    symmetry: bool = False
+    assume_symmetry: bool = False
+    search: SearchOrder = "bfs"
+    seed: int = 0
+    walks: int = Search.walks
+    runs: int | None = None
+    sizes: bool = False
+    silence: int | None = None
+    verbose: bool = False
+    max_states: int | None = None
+    time_limit: float | None = None
+    memory_limit: int | None = None
+
+    def __post_init__(self) -> None:
+        mode = self.mode
+        validate(self, RULES)
+        for name in changed_fields(self):
+            if mode in ACCEPTED and name not in ACCEPTED[mode]:
+                raise UsageError(f"{flag_of(name)} cannot be used with {mode.value}")
+            if ONLY_IN.get(name, mode) is not mode:
+                raise UsageError(f"{flag_of(name)} needs {ONLY_IN[name].value}")
+        if mode is Mode.Z3:
+            validate(self, Z3_RULES)
 
     @property
-    def holds(self) -> bool:
-        """Whether the whole bound was explored, there was something to judge, and nothing is violated."""
-        return self.verdict == "holds"
+    def mode(self) -> Mode:
+        """The mode that these options select."""
+        selected = {
+            Mode.SILENCE: self.silence is not None,
+            Mode.SIZES: self.sizes,
+            Mode.Z3: self.engine == "z3",
+            Mode.DIRECTED: self.search == "directed",
+        }
+        return next((mode for mode, is_selected in selected.items() if is_selected), Mode.EXPLORE)
 
     @property
-    def verdict(self) -> str:
-        """`holds`, `violated`, `incomplete` or `not applicable`; the last one also for sizes, which judge nothing."""
-        return str(self.json.get("verdict", "not applicable"))
+    def max_steps(self) -> int:
+        """The length of the runs that Z3 searches."""
+        return self.steps or DEFAULT_STEPS
 
     @property
-    def properties(self) -> dict[str, Any]:
-        """For each property by name, an object with its `verdict` and `trace_length`."""
-        if isinstance(self.result, Result):
-            return {found.name: found for found in self.result.properties}
-        return {name: SimpleNamespace(name=name, **found) for name, found in self.json.get("properties", {}).items()}
+    def max_runs(self) -> int:
+        """The number of runs that directed search tries."""
+        return self.runs or DEFAULT_RUNS
 
-    def __getattr__(self, name: str) -> Any:
-        fields = vars(self).get("json", {})
-        if name not in fields:
-            raise AttributeError(f"the result has no field {name!r}; it has {', '.join(fields)}")
-        return fields[name]
+    @cached_property
+    def program_model(self) -> Program | None:
+        """The program as a model; None without one. Its processes start on first use."""
+        from ..programs.model import program_of
 
-    def __bool__(self) -> bool:
-        return self.holds
+        return program_of(self.program, self.merge_states, self.timers, self.answer_limit)
 
-    def __repr__(self) -> str:
-        return str(self)
+    def build_problem(self) -> Question:
+        """Load the model and return the verification problem. Raises a PrecedeError for a mistake in either."""
+        from ..engine.limits import Limits
 
-    def _repr_html_(self) -> str | None:
-        shown = self.result if isinstance(self.result, Result) else self.trace
-        return None if shown is None else shown._repr_html_()
+        model = self.program_model or self.model
+        if model is None or (self.program is not None and self.model is not None):
+            raise UsageError('give either a model, as in check("ks"), or a program, as in check(program="node a.js")')
+        mode = self.mode
+        default_sends = {Mode.SILENCE: SENDS_BEFORE_SILENCE, Mode.Z3: self.max_steps}.get(mode)
+        # Delivery stands in for the model's own claims, which could raise the default number of processes.
+        properties = ("Delivery",) if mode is Mode.SILENCE else self.properties
+        problem = ask(
+            model, self.processes, default_sends if self.sends is None else self.sends, self.sends_per_process,
+            self.dests, self.groups, self.channel, self.self_addressed, self.duplicates, self.losses, self.crashes,
+            self.restarts, self.settings, self.readings, properties, self.scenario,
+        )  # fmt: skip
+        if mode is Mode.EXPLORE:
+            keep = "fingerprints" if self.fingerprints else "rows"
+            search = Search(self.engine, self.search, keep, self.symmetry, self.seed, self.walks, self.assume_symmetry)
+            problem = replace(problem, search=search)
+        return replace(problem, limits=Limits(self.max_states, self.time_limit, self.memory_limit))
+
+
+def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Report:
+    """Run the mode that the options select, and show `progress` if given. Raises a PrecedeError for a mistake."""
+    with options.program_model or nullcontext():
+        problem = options.build_problem()
+        if progress is not None:
+            progress.text(STARTING)
+        report = _RUNNERS[options.mode](options, problem, progress)
+        if options.program is not None:
+            _ = report.trace  # recording it may need the program, which ends with this block
+        return report
+
+
+def _explore(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
+    from ..answer import answer
+
+    if progress is None:
+        return replace(answer(problem), verbose=options.verbose)
+    from ..estimate import Forecast
+
+    forecast = Forecast(problem, progress.say)
+
+    def on_progress(counts: Progress) -> None:
+        progress(counts)
+        forecast(counts)
+
+    return replace(answer(problem, on_progress), verbose=options.verbose)
+
+
+def _measure_silence(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
+    from ..analyses.silence import measure_silence
+    from ..analyses.silence_report import SilenceReport
+
+    assert options.silence is not None
+    show = text_callback(progress)
+    result = measure_silence(problem.calls, options.silence, problem.limits, lambda n: show(f"{n.states:,} states"))
+    return SilenceReport(problem, result)
+
+
+def _measure_sizes(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
+    from ..analyses.sizes import measure_sizes
+    from ..analyses.sizes_report import SizesReport, run_to_largest
+
+    result = measure_sizes(problem.calls, problem.bounds, limits=problem.limits, on_progress=progress)
+    return SizesReport(problem, result, run_to_largest(problem, result))
+
+
+def _search_with_z3(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
+    from ..symbolic.bounded_answer import BoundedAnswer
+    from ..symbolic.bounded_search import search_steps
+    from ..symbolic.solver_lock import exclusive_solver
+
+    with exclusive_solver():
+        result = search_steps(problem, options.max_steps, options.sends, options.time_limit, text_callback(progress))
+    return BoundedAnswer(result)
+
+
+def _search_directed(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
+    from ..seeking.found import seek
+
+    return seek(
+        problem.calls.loaded, problem.bounds, problem.properties, runs=options.max_runs, seed=options.seed,
+        seconds=options.time_limit, on_text=text_callback(progress),
+    )  # fmt: skip
+
+
+_RUNNERS = {
+    Mode.EXPLORE: _explore,
+    Mode.SILENCE: _measure_silence,
+    Mode.SIZES: _measure_sizes,
+    Mode.Z3: _search_with_z3,
+    Mode.DIRECTED: _search_directed,
+}
 
 
 def check(
@@ -94,10 +276,10 @@ def check(
     processes: int | None = None,
     sends: int | None = None,
     sends_per_process: int | None = None,
-    dests: str | None = None,
+    dests: Dests | None = None,
     groups: str | None = None,
-    channel: str | None = None,
-    self: str = "forbidden",
+    channel: Channel | None = None,
+    self: SelfAddressed = CheckOptions.self_addressed,
     duplicate: int = 0,
     lose: int = 0,
     crash: int = 0,
@@ -106,14 +288,14 @@ def check(
     reading: Iterable[str] | str = (),
     property: Iterable[Property] | Property = (),
     scenario: str | Path | None = None,
-    engine: str = "auto",
+    engine: Engine = CheckOptions.engine,
     steps: int | None = None,
     fingerprints: bool = False,
     symmetry: bool = False,
     assume_symmetry: bool = False,
-    search: str = "bfs",
-    seed: int = 0,
-    walks: int = 10_000,
+    search: SearchOrder = CheckOptions.search,
+    seed: int = CheckOptions.seed,
+    walks: int = CheckOptions.walks,
     runs: int | None = None,
     sizes: bool = False,
     silence: int | None = None,
@@ -123,127 +305,32 @@ def check(
     memory_limit: int | None = None,
     trace: str | Path | None = None,
 ) -> Checked:
-    """Explore every run of a model within a bound and judge its properties.
+    """Explore every run of a model within a bound and check its properties.
 
-    `model` is a built-in name, "path/to/file.py:Class", a class or an instance. The options are those of `precede
-    check`, by the same names and with the same defaults; `set` may be a mapping such as {"K": 5}, `property` a function
-    or several, `memory_limit` is in bytes. `trace` names a file for the shortest counterexample. Raises what the
-    command says in one line, as a subclass of `precede.checker.errors.PrecedeError`.
-
-    `program` takes the place of `model`: the command that starts a program, as one text or as a list of words.
+    `model` is a built-in name, "path/to/file.py:Class", a class or an instance. `program` takes its place: the command
+    that starts a program, as one string or as a list of words. The options are those of `precede check`, with the same
+    names and defaults; `set` may be a mapping such as {"K": 5}, `property` one function or several, and `memory_limit`
+    is in bytes. `trace` names a file for the shortest counterexample. A mistake raises a subclass of
+    `precede.checker.errors.PrecedeError`, with the command's one-line message.
 
     Ctrl-C and SIGTERM stop the search and then act as elsewhere in your program: by default, Ctrl-C raises
     KeyboardInterrupt and SIGTERM ends the process.
     """
-    mode = _mode(dict(locals()))
-    if silence is not None:  # with the default bounds of Delivery, whatever the model claims
-        sends, property = SENDS_BEFORE_SILENCE if sends is None else sends, "Delivery"
-    steps = DEFAULT_STEPS if steps is None else steps
-    running = program_of(program, merge_states, timers, answer_limit)
-    subject = running or model
-    if subject is None or (running is not None and model is not None):
-        raise UsageError('give either a model, as in check("ks"), or a program, as in check(program="node node.js")')
-    question = ask(
-        subject, processes, steps if engine == "z3" and sends is None else sends, sends_per_process, dests, groups,
-        channel, self, duplicate, lose, crash, restart,
-        settings=[f"{name}={value}" for name, value in set.items()] if isinstance(set, Mapping) else several(set),
-        readings=several(reading), properties=several(property),
-        scenario=None if scenario is None else Path(scenario),
+    from ..engine.limits import signals_passed_on
+
+    options = CheckOptions(
+        model=model, program=program, merge_states=merge_states, timers=timers, answer_limit=answer_limit,
+        processes=processes, sends=sends, sends_per_process=sends_per_process, dests=dests, groups=groups,
+        channel=channel, self_addressed=self, duplicates=duplicate, losses=lose, crashes=crash, restarts=restart,
+        settings=as_settings(set), readings=several(reading), properties=several(property),
+        scenario=None if scenario is None else Path(scenario), engine=engine, steps=steps, fingerprints=fingerprints,
+        symmetry=symmetry, assume_symmetry=assume_symmetry, search=search, seed=seed, walks=walks, runs=runs,
+        sizes=sizes, silence=silence, verbose=verbose, max_states=max_states, time_limit=time_limit,
+        memory_limit=memory_limit,
     )  # fmt: skip
-    question = replace(question, limits=Limits(max_states, time_limit, memory_limit))
-    with signals_passed_on(), running or nullcontext():
-        if silence is not None:
-            found = _silences(question, silence)
-        elif mode is SIZES:
-            found = _measured(question)
-        elif mode is Z3:
-            found = _searched_by_z3(question, steps, sends, time_limit)
-        elif mode is DIRECTED:
-            found = _sought(question, runs or DEFAULT_RUNS, seed, time_limit)
-        else:
-            how = Search(
-                engine, search, "fingerprints" if fingerprints else "rows", symmetry, seed, walks, assume_symmetry
-            )
-            said = answer(replace(question, search=how))
-            lines = [*said.result_lines(verbose), *said.run_lines()]
-            found = Checked.of(lines, said.result, said.result.as_json(), said.trace)
-    if trace is not None and found.trace is not None:
-        from ..trace import write_trace
-
-        write_trace(found.trace, str(trace))
-    return found
-
-
-def _mode(options: Mapping[str, Any]) -> Mode | None:
-    """The mode that the arguments of `check` select. Raises UsageError for arguments that the command would refuse."""
-    parameters = {each.opts[-1].lstrip("-").replace("-", "_"): each for each in command.params}
-    values, given = {}, {}
-    for keyword, declared in signature(check).parameters.items():
-        parameter, value = parameters[keyword], options[keyword]
-        values[str(parameter.name)] = value
-        if value != declared.default:
-            _require_type(keyword, value, parameter.type)
-            given[str(parameter.name)] = parameter
-    mode = mode_of(values, given)
-    for parameter in mode.command.params if mode else ():  # a mode may have narrower ranges
-        if parameter.name in given:
-            _require_type(parameter.opts[-1].lstrip("-"), values[parameter.name], parameter.type)
-    return mode
-
-
-def _require_type(keyword: str, value: Any, kind: click.ParamType[Any]) -> None:
-    if isinstance(kind, click.types.IntParamType | Size) and not isinstance(value, Integral):
-        raise UsageError(f"{keyword}={value!r}: give an integer")
-    if isinstance(kind, Seconds | Size) and not (isinstance(value, Real) and float(value) > 0):
-        raise UsageError(f"{keyword}={value!r}: give a positive number")
-    if isinstance(kind, click.IntRange | click.Choice):
-        try:
-            kind.convert(value, None, None)
-        except click.BadParameter as error:
-            raise UsageError(f"{keyword}: {error.message}") from None
-
-
-def _silences(question: Question, later: int) -> Checked:
-    from ..analyses.silence import measure_silence
-    from ..analyses.silence_report import silence_json, silence_lines
-
-    found = measure_silence(question.calls, later, question.limits)
-    return Checked.of(silence_lines(question, found), found, silence_json(question, found), found.trace)
-
-
-def _measured(question: Question) -> Checked:
-    from ..analyses.sizes import measure_sizes
-    from ..analyses.sizes_report import run_to_largest, size_lines, sizes_json
-
-    measured = measure_sizes(question.calls, question.bounds, limits=question.limits)
-    trace = run_to_largest(question, measured)
-    lines = [*size_lines(question, measured), *_run_lines(trace)]
-    return Checked.of(lines, measured, sizes_json(question, measured, trace), trace)
-
-
-def _searched_by_z3(question: Question, steps: int, sends: int | None, seconds: float | None) -> Checked:
-    from ..symbolic.bounded_answer import BoundedAnswer
-    from ..symbolic.bounded_search import search_steps
-
-    result = search_steps(question, steps, sends, seconds, lambda text: None)
-    raise_if_interrupted(result.stopped)
-    said = BoundedAnswer(result)
-    return Checked.of([*said.result_lines(), *said.run_lines()], result, result.as_json(), said.trace)
-
-
-def _sought(question: Question, runs: int, seed: int, seconds: float | None) -> Checked:
-    from ..seeking.found import lines, seek
-
-    result = seek(question.calls.loaded, question.bounds, question.properties, runs=runs, seed=seed, seconds=seconds)
-    return Checked.of([*lines(result), *_run_lines(result.shortest)], result, result.as_json(), result.shortest)
-
-
-def _run_lines(trace: Trace | None) -> list[str]:
-    from ..trace.text import show_run
-
-    return [] if trace is None else ["", show_run(trace, differences=True)]
-
-
-def several(given: Any) -> tuple[Any, ...]:
-    """One value, or several, as a tuple."""
-    return (given,) if isinstance(given, str) or callable(given) else tuple(given)
+    with signals_passed_on():
+        result = Checked.from_report(run_check(options))
+    if options.mode is Mode.Z3:  # that search catches the KeyboardInterrupt itself
+        raise_if_interrupted(result.stopped)
+    save_trace(result.trace, trace)
+    return result

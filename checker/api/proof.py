@@ -1,27 +1,104 @@
-"""`from precede import prove`: the command `precede prove MODEL` as a function, for tests, notebooks and programs."""
+"""Proofs for any number of processes: `ProveOptions`, the dispatcher `run_proof`, and `precede.prove`."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from numbers import Integral, Real
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from precede.models import Model
 
-from ..errors import UsageError
+from ..bounds import Channel, Dests
+from ..progress import ProgressLine, text_callback
 from ..question import ask
-from ..symbolic.induction.theorem import hints_of, prove_model
-from ..symbolic.smtlib import prepare_folder, write_queries
-from ..trace import write_trace
-from .model_check import Checked, Property, several
+from .model_check import Property
+from .results import Checked, save_trace
+from .validation import Duration, Integer, Rule, as_settings, several, validate
+
+if TYPE_CHECKING:
+    from ..symbolic.induction.outcome import Outcome
+
+MAX_SEEDS = MAX_EFFORT = 100
+RULES: dict[str, Rule] = {
+    "processes": Integer(),  # `Bounds` checks the ranges of these two, and the load and the channel
+    "sends": Integer(),
+    "seeds": Integer(1, MAX_SEEDS),
+    "effort": Integer(1, MAX_EFFORT),
+    "time_limit": Duration(),
+}
+
+
+@dataclass(frozen=True)
+class ProveOptions:
+    """The options of `precede prove MODEL`. Raises UsageError for a value out of range.
+
+    `processes` and `sends` bound only the runs that are explored before and after the proof.
+    """
+
+    model: str | type[Model] | Model
+    dests: Dests | None = None
+    channel: Channel | None = None
+    readings: tuple[str, ...] = ()
+    settings: tuple[str, ...] = ()
+    properties: tuple[Property, ...] = ()
+    hints: tuple[Property, ...] = ()
+    processes: int = 3
+    sends: int = 3
+    seeds: int = 3
+    effort: int = 1
+    time_limit: float | None = None
+    smt2: str | Path | None = None
+
+    def __post_init__(self) -> None:
+        validate(self, RULES)
+
+
+def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Outcome:
+    """Try to prove a model, and show `progress` if given. Raises a PrecedeError for a mistake.
+
+    The folder `smt2` is made before the attempt; `save_conditions` fills it.
+    """
+    problem = ask(
+        options.model, options.processes, options.sends, dests=options.dests, channel=options.channel,
+        settings=options.settings, readings=options.readings, properties=options.properties,
+    )  # fmt: skip
+    from ..symbolic.induction.theorem import hints_of, prove_model
+    from ..symbolic.smtlib import prepare_folder
+    from ..symbolic.solver_lock import exclusive_solver
+
+    hints = hints_of(problem, options.hints)
+    if options.smt2 is not None:
+        prepare_folder(options.smt2)
+    with exclusive_solver():
+        return prove_model(
+            problem, hints, seeds=options.seeds, effort=options.effort, seconds=options.time_limit,
+            on_text=text_callback(progress),
+        )  # fmt: skip
+
+
+def save_conditions(outcome: Outcome, folder: str | Path) -> int:
+    """Write each verification condition into `folder` as an SMT-LIB file, and return their number."""
+    from ..symbolic.smtlib import write_queries
+    from ..symbolic.solver_lock import exclusive_solver
+
+    with exclusive_solver():
+        return len(write_queries(outcome.queries, Path(folder)))
 
 
 class Theorem(Checked):
-    """The answer of `prove`. As a text it is what the command prints, and it is true only where all is proved.
+    """The result of `prove`. It is true only if every property is proved; as a string it is the command's output.
 
     `verdict` is `proved`, `violated`, `open` or `outside the subset`. Each field of the JSON is an attribute.
     """
+
+    result: Outcome
+    invariant: list[dict[str, str]]
+    """The conjuncts of the inductive invariant, each with its `text` and what it is `about`."""
+    hypotheses: list[str]
+    """What the theorem assumes about a run, besides its load and its channels."""
+    conditions: int
+    """The number of verification conditions that Z3 proved."""
 
     @property
     def proved(self) -> bool:
@@ -34,16 +111,16 @@ class Theorem(Checked):
 def prove(
     model: str | type[Model] | Model,
     *,
-    dests: str | None = None,
-    channel: str | None = None,
+    dests: Dests | None = None,
+    channel: Channel | None = None,
     reading: Iterable[str] | str = (),
     set: Mapping[str, Any] | Iterable[str] | str = (),
     property: Iterable[Property] | Property = (),
     hint: Iterable[Property] | Property = (),
-    processes: int = 3,
-    sends: int = 3,
-    seeds: int = 3,
-    effort: int = 1,
+    processes: int = ProveOptions.processes,
+    sends: int = ProveOptions.sends,
+    seeds: int = ProveOptions.seeds,
+    effort: int = ProveOptions.effort,
     time_limit: float | None = None,
     trace: str | Path | None = None,
     smt2: str | Path | None = None,
@@ -51,23 +128,17 @@ def prove(
     """Prove a model for any number of processes and messages, or say why not.
 
     `model` is a built-in name, "path/to/file.py:Class", a class or an instance. The options are those of `precede
-    prove`, by the same names; `property` and `hint` may be functions, `time_limit` is in seconds, and `trace` names a
+    prove`, with the same names; `property` and `hint` may be functions, `time_limit` is in seconds, and `trace` names a
     file for a counterexample. `smt2` names a folder for the verification conditions, one SMT-LIB file each.
     A mistake raises a subclass of `precede.checker.errors.PrecedeError`.
     """
-    for name, count in {"processes": processes, "sends": sends, "seeds": seeds, "effort": effort}.items():
-        if not isinstance(count, Integral) or not 1 <= int(count) <= 100:
-            raise UsageError(f"{name}={count!r}: give an integer from 1 to 100")
-    if time_limit is not None and not (isinstance(time_limit, Real) and 0 < float(time_limit) < 10**6):
-        raise UsageError(f"time_limit={time_limit!r}: give a positive number of seconds, below a million")
-    question = ask(
-        model, processes, sends, dests=dests, channel=channel, readings=several(reading), properties=several(property),
-        settings=[f"{name}={value}" for name, value in set.items()] if isinstance(set, Mapping) else several(set),
+    options = ProveOptions(
+        model, dests=dests, channel=channel, readings=several(reading), settings=as_settings(set),
+        properties=several(property), hints=several(hint), processes=processes, sends=sends, seeds=seeds,
+        effort=effort, time_limit=time_limit, smt2=smt2,
     )  # fmt: skip
-    folder = None if smt2 is None else prepare_folder(smt2)
-    found = prove_model(question, hints_of(question, several(hint)), seeds=seeds, effort=effort, seconds=time_limit)
-    if trace is not None and found.trace is not None:
-        write_trace(found.trace, str(trace))
-    if folder is not None:
-        write_queries(found.queries, folder)
-    return Theorem.of(found.lines(), found, found.as_json(), found.trace)
+    outcome = run_proof(options)
+    save_trace(outcome.trace, trace)
+    if smt2 is not None:
+        save_conditions(outcome, smt2)
+    return Theorem.from_report(outcome)

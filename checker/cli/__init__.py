@@ -23,8 +23,7 @@ from .ablate import ablate
 from .assumptions import assumptions
 from .audit import audit
 from .bench import bench
-from .bounded import bounded
-from .check import check
+from .check import ALIASES, check
 from .claims import claims
 from .compare import compare
 from .demo import demo
@@ -38,8 +37,6 @@ from .programs import node
 from .prove import prove
 from .query import query
 from .readings import readings
-from .seek import seek
-from .sizes import sizes
 from .step import step
 from .study import study
 from .survivor import go_on_in_child, tell
@@ -80,32 +77,9 @@ def cli() -> None:
 
 
 for command in (
-    list_models,
-    check,
-    node,
-    tlc,
-    trace,
-    step,
-    teach,
-    demo,
-    bench,
-    growth,
-    ablate,
-    sizes,
-    assumptions,
-    compare,
-    prove,
-    bounded,
-    minimal,
-    claims,
-    readings,
-    findings,
-    audit,
-    study,
-    explore,
-    query,
-    seek,
-):
+    list_models, check, node, tlc, trace, step, teach, demo, bench, growth, ablate, assumptions, compare, prove,
+    minimal, claims, readings, findings, audit, study, explore, query, *ALIASES.values(),
+):  # fmt: skip
     cli.add_command(command)
 
 

@@ -1,34 +1,26 @@
-"""`precede check`: explore a model and judge its properties."""
+"""`precede check`, and the hidden commands that are other names for its modes."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
 import click
 
-from ..question import DEFAULT_RUNS, DEFAULT_STEPS, ENGINES, ORDERS, Search
+from ..api.model_check import CheckOptions, Engine, SearchOrder, run_check
+from ..progress import ProgressLine
+from ..question import DEFAULT_RUNS, DEFAULT_STEPS, SENDS_BEFORE_SILENCE
 from .answer_output import report
-from .check_modes import mode_of
-from .modes import hand_over, typed
-from .options import (
-    apply_options,
-    ask,
-    json_option,
-    limit_options,
-    probe_targets,
-    question_options,
-    trace_option,
-)
-from .programs import takes_program
-from .silence import silence_option
+from .options import apply_options, json_option, limit_options, probe_targets, question_options, trace_option
+from .overview import GroupedOptions
+from .programs import program_options
 
 check_options = apply_options(
     question_options,
     click.option("--scenario", type=click.Path(path_type=Path), metavar="FILE",
                  help="Explore only the runs of a scenario file."),
-    click.option("--engine", type=click.Choice([*ENGINES, "z3"]), default="auto", show_default=True,
+    click.option("--engine", type=click.Choice(get_args(Engine)), default=CheckOptions.engine, show_default=True,
                  help="Explore the histories of single processes, or global states; or let Z3 search all runs of "
                       "--steps steps (rst, ks, jang, gk and sa only)."),
     click.option("--steps", type=int, metavar="K",
@@ -40,19 +32,23 @@ check_options = apply_options(
     click.option("--assume-symmetry", is_flag=True,
                  help="As --symmetry, but faster: test only on a sample of the calls that the model treats all "
                       "processes alike. The verdict says so."),
-    click.option("--search", type=click.Choice([*ORDERS, "directed"]), default="bfs", show_default=True,
+    click.option("--search", type=click.Choice(get_args(SearchOrder)), default=CheckOptions.search, show_default=True,
                  help="bfs finds shortest counterexamples. random and directed try only some runs, so they never say "
                       "`holds`; directed prefers runs with late packets, and suits 4 or more processes."),
     click.option("--runs", type=int, metavar="N",
                  help=f"With --search directed: the most runs to try.  [default: {DEFAULT_RUNS}]"),
-    click.option("--seed", type=click.IntRange(0, 2**63 - 1), default=0, show_default=True, metavar="N",
+    click.option("--seed", default=CheckOptions.seed, show_default=True, metavar="N",
                  help="Seed of --search random and directed."),
-    click.option("--walks", type=click.IntRange(min=1), default=10_000, show_default=True, metavar="N",
+    click.option("--walks", default=CheckOptions.walks, show_default=True, metavar="N",
                  help="The number of runs that --search random tries."),
     limit_options,
-    click.option("--sizes", "measure_sizes", is_flag=True,
-                 help="Measure the control information of every packet instead of judging properties."),
-    silence_option,
+    click.option("--sizes", is_flag=True,
+                 help="Instead of checking properties, measure the control information of every distinct packet: in "
+                      "the paper's own units, and in bytes (4 for a counter, 2 for a process)."),
+    click.option("--silence", type=int, metavar="K",
+                 help="Instead of checking properties, measure how long a process can be kept from sending while the "
+                      "others send up to K more messages. --sends then bounds the run before that, by default to "
+                      f"{SENDS_BEFORE_SILENCE}."),
     click.option("-v", "--verbose", is_flag=True,
                  help="Also show all counts, the memory used, and how often each labelled step ran."),
     trace_option,
@@ -60,55 +56,37 @@ check_options = apply_options(
 )  # fmt: skip
 
 
-@takes_program("merge_states", "timers")
-@click.command()
+@program_options("merge_states", "timers")
+@click.command(cls=GroupedOptions)
 @check_options
-def check(
-    scenario: Path | None,
-    engine: str,
-    steps: int | None,
-    runs: int | None,
-    measure_sizes: bool,
-    later: int | None,
-    verbose: bool,
-    fingerprints: bool,
-    symmetry: bool,
-    assume_symmetry: bool,
-    search: str,
-    seed: int,
-    walks: int,
-    max_states: int | None,
-    time_limit: float | None,
-    memory_limit: int | None,
-    trace_target: str | None,
-    json_target: str | None,
-    **asked: Any,
-) -> int:
-    """Explore every run of MODEL within a bound and judge its properties.
+def check(trace_target: str | None, json_target: str | None, **values: Any) -> int:
+    """Explore every run of MODEL within a bound and check its properties.
 
     MODEL is a built-in name (`precede list`) or path/to/file.py:Class; --program checks a real program instead. The
     exit code is the verdict.
     """
-    mode = mode_of(click.get_current_context().params, typed())
-    if mode is not None:
-        return hand_over(mode.command, mode.flag, mode.consumed)
+    options = CheckOptions(**values)
     probe_targets(json_target, trace_target)
-    question = ask(scenario=scenario, **asked)
-    from ..answer import answer
-    from ..engine import Limits
-    from ..estimate import Forecast
-    from ..progress import STARTING, Progress, ProgressLine
+    with ProgressLine() as progress:
+        result = run_check(options, progress)
+    return report(result, trace_target, json_target)
 
-    how = Search(engine, search, "fingerprints" if fingerprints else "rows", symmetry, seed, walks, assume_symmetry)
-    question = replace(question, search=how, limits=Limits(max_states, time_limit, memory_limit))
-    with ProgressLine() as line:
-        line.text(STARTING)
-        forecast = Forecast(question, line.say)
 
-        def on_progress(progress: Progress) -> None:
-            line(progress)
-            forecast(progress)
+def _make_alias(name: str, flag: str, **defaults: Any) -> click.Command:
+    return GroupedOptions(
+        name, {"default_map": defaults}, check.callback, check.params, f"Run `precede check {flag}`.", hidden=True
+    )
 
-        found = answer(question, on_progress)
-    report(found, trace_target, json_target, verbose)
-    return found.result.exit_code
+
+ALIASES = {
+    "bounded": _make_alias("bounded", "--engine z3", engine="z3"),
+    "seek": _make_alias("seek", "--search directed", search="directed"),
+    "sizes": _make_alias("sizes", "--sizes", sizes=True),
+}
+"""The hidden commands: `check` with another default."""
+
+
+def parse_check(arguments: Sequence[str], name: str = "check") -> CheckOptions:
+    """Parse the arguments of `check`, or of the alias `name`. Raises ClickException or UsageError."""
+    values = ALIASES.get(name, check).make_context(name, list(arguments)).params
+    return CheckOptions(**{key: value for key, value in values.items() if key not in ("trace_target", "json_target")})

@@ -10,15 +10,16 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ..api.model_check import CheckOptions
 from ..engine import Limits
 from ..errors import ConfigurationError, PrecedeError
-from ..question import Search
-from ..verdicts.comparing import Behaviour, Compare, Measure, require_two
-from ..verdicts.exploring import Check, Seek
+from ..verdicts.check_tasks import check_task
+from ..verdicts.comparing import Behaviour, Compare, require_two
 from ..verdicts.rows import Evidence, Row
-from ..verdicts.silences import Silences
-from ..verdicts.solving import BoundedRuns, Prove, SmallestSets, Study, Tlc, require_claims
+from ..verdicts.solving import Prove, SmallestSets, Study, Tlc, require_claims
 from ..verdicts.tools import Task
+from .check import ALIASES, parse_check
+from .minimal import build_minimal_problem, minimal
 
 if TYPE_CHECKING:
     from ..question import Question
@@ -58,49 +59,25 @@ def _limits(given: dict[str, Any]) -> Limits:
     return Limits(given["max_states"], given["time_limit"], given["memory_limit"])
 
 
-def _asked(words: list[str]) -> tuple[Question, dict[str, Any]]:
-    from .check import check
-
-    given = _options(check, words)
-    if given["scenario"] is not None and not given["scenario"].is_absolute():
-        given["scenario"] = PACKAGE / given["scenario"]
-    path, _, name = given["model"].rpartition(":")
+def _parse_check(words: list[str], name: str = "check") -> CheckOptions:
+    """Parse a command line of `check` or its alias `name`, whose relative paths start at `PACKAGE`."""
+    options = parse_check(words, name)
+    path, _, model = str(options.model).rpartition(":")
     if path.endswith(".py") and not Path(path).exists():
-        given["model"] = f"{PACKAGE / path}:{name}"
-    return _question(given), given
+        options = replace(options, model=f"{PACKAGE / path}:{model}")
+    return options if options.scenario is None else replace(options, scenario=PACKAGE / options.scenario)
 
 
 def _check(evidence: Evidence) -> Task:
-    question, given = _asked(evidence.arguments)
-    search = Search(
-        given["engine"], given["search"], "fingerprints" if given["fingerprints"] else "rows", given["symmetry"],
-        given["seed"], given["walks"], given["assume_symmetry"],
-    )  # fmt: skip
-    return Check(replace(question, search=search, limits=_limits(given)))
-
-
-def _silence(evidence: Evidence) -> Task:
-    question, given = _asked(evidence.arguments)
-    if given["sends"] is None:
-        raise click.UsageError("with --silence, give --sends too")
-    return Silences(question, given["later"])
-
-
-def _seek(evidence: Evidence) -> Task:
-    from .seek import seek
-
-    given = _options(seek, evidence.arguments)
-    return Seek(_question(given), given["runs"], given["seed"], given["time_limit"])
+    return check_task(_parse_check(evidence.arguments, evidence.engine))
 
 
 def _behaviour(evidence: Evidence) -> Task:
-    question, given = _asked(evidence.arguments)
-    if evidence.against is None:
-        against = _question({**given, "readings": ()})
-    else:
-        against, _ = _asked(evidence.against.split())
-    require_two(question, against)
-    return Behaviour(question, against)
+    options = _parse_check(evidence.arguments)
+    other = replace(options, readings=()) if evidence.against is None else _parse_check(evidence.against.split())
+    problems = options.build_problem(), other.build_problem()
+    require_two(*problems)
+    return Behaviour(*problems)
 
 
 def _compare(evidence: Evidence) -> Task:
@@ -117,42 +94,17 @@ def _compare(evidence: Evidence) -> Task:
     return Compare(_question(asked), (a, b), _limits(given))
 
 
-def _sizes(evidence: Evidence) -> Task:
-    from .sizes import sizes
-
-    given = _options(sizes, evidence.arguments)
-    return Measure(_question(given), _limits(given))
-
-
 def _prove(evidence: Evidence) -> Task:
     require_claims(tuple(evidence.expect))
     return Prove(tuple(evidence.expect))
 
 
-def _bounded(evidence: Evidence) -> Task:
-    from ..bounds import Bounds
-    from ..calls import ModelCalls
-    from ..loading import load_model
-    from .bounded import bounded
-
-    given = _options(bounded, evidence.arguments)
-    loaded = load_model(given["model"], given["readings"], given["settings"])
-    sends = given["sends"] or given["steps"]
-    dests, channel = given["dests"] or loaded.model.load, given["channel"] or loaded.model.channel
-    bounds = Bounds(given["processes"], sends, dests=dests, channel=channel)
-    return BoundedRuns(ModelCalls(loaded, bounds), bounds, given["steps"], given["sends"], given["time_limit"])
-
-
 def _minimal(evidence: Evidence) -> Task:
-    from ..bounds import Bounds
-    from ..calls import ModelCalls
-    from ..loading import load_model
-    from .minimal import minimal
-
-    given = _options(minimal, evidence.arguments)
-    loaded = load_model(given["model"], given["readings"], given["settings"])
-    bounds = Bounds(given["processes"], given["sends"], dests=given["dests"] or loaded.model.load)
-    return SmallestSets(ModelCalls(loaded, bounds), bounds, given["more"], given["sample"], given["seed"])
+    values = _options(minimal, evidence.arguments)
+    problem = build_minimal_problem(
+        **{k: values[k] for k in ("model", "processes", "sends", "dests", "settings", "readings")}
+    )
+    return SmallestSets(problem.calls, problem.bounds, values["more"], values["sample"], values["seed"])
 
 
 def _tlc(evidence: Evidence) -> Task:
@@ -177,14 +129,10 @@ def _study(evidence: Evidence) -> Task:
 
 
 TASKS: dict[str, Callable[[Evidence], Task]] = {
-    "check": _check,
+    **dict.fromkeys(("check", "silence", *ALIASES), _check),
     "behaviour": _behaviour,
     "compare": _compare,
-    "sizes": _sizes,
-    "silence": _silence,
-    "seek": _seek,
     "prove": _prove,
-    "bounded": _bounded,
     "minimal": _minimal,
     "tlc": _tlc,
     "study": _study,

@@ -6,37 +6,20 @@ import json
 import re
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
 from ..bounds import CHANNELS, DESTS, SELF
-from ..errors import UsageError
+from ..errors import EnvironmentProblem, UsageError
 from ..files import probe, write_text
 from ..question import DEFAULT_PROCESSES, DEFAULT_SENDS, Question, ask
 from . import completion
 
-__all__ = [
-    "DEFAULT_PROCESSES",
-    "DEFAULT_SENDS",
-    "STDOUT",
-    "Question",
-    "Seconds",
-    "Size",
-    "apply_options",
-    "ask",
-    "json_option",
-    "limit_options",
-    "model_option",
-    "model_options",
-    "probe_targets",
-    "question_options",
-    "system_options",
-    "time_limit_option",
-    "trace_file",
-    "trace_option",
-    "write_json",
-]
+if TYPE_CHECKING:
+    from rich.console import Console
+
+__all__ = ["DEFAULT_PROCESSES", "DEFAULT_SENDS", "Question", "ask"]
 
 STDOUT = "-"
 
@@ -157,3 +140,21 @@ def write_json(json_target: str | None, value: Any) -> None:
         click.echo(text, nl=False)
     else:
         write_text(Path(json_target), text)
+
+
+def probe_folder(folder: Path | None, flag: str, *names: str) -> None:
+    """Raise EnvironmentProblem unless files with these names can be written in the `folder` of an option, if given."""
+    if folder is not None:
+        if not folder.is_dir():
+            raise EnvironmentProblem(f"{flag} {folder}: there is no such folder")
+        for name in names:
+            probe(folder / name, flag)
+
+
+def console_for(json_target: str | None) -> Console:
+    """Return the console for a command's text. It prints nothing if the JSON goes to standard output."""
+    from ..report import console
+
+    out = console()
+    out.quiet = json_target == STDOUT
+    return out

@@ -1,4 +1,4 @@
-"""The list of commands in `precede --help`, grouped by what the user wants to do."""
+"""Grouped help pages: the commands of `precede --help`, and the options of `precede check --help`."""
 
 from __future__ import annotations
 
@@ -35,6 +35,27 @@ GROUPS = {
         "claims": "Decide the papers' claims, and the readings of their ambiguous steps.",
     },
 }
+
+OPTION_GROUPS = {
+    "Model and properties": "--set --reading --property --program --merge-states --timers",
+    "Bounds": "--processes --sends --sends-per-process --dests --groups --channel --self --scenario",
+    "Faults": "--duplicate --lose --crash --restart",
+    "Search": "--engine --steps --search --runs --walks --seed --fingerprints --symmetry --assume-symmetry",
+    "Measurements": "--sizes --silence",
+    "Limits": "--max-states --time-limit --memory-limit --answer-limit",
+    "Output": "--verbose --trace --json --help",
+}
+
+
+class GroupedOptions(click.Command):
+    """A command whose help lists the options in the sections of `OPTION_GROUPS`."""
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write one section for each group."""
+        records = {flag: each.get_help_record(ctx) for each in self.get_params(ctx) for flag in each.opts}
+        for title, flags in OPTION_GROUPS.items():
+            with formatter.section(title):
+                formatter.write_dl([record for flag in flags.split() if (record := records[flag])], col_max=24)
 
 
 class GroupedCommands(click.Group):

@@ -36,19 +36,15 @@ EXAMPLES = {
 }
 
 
-def takes_program(*more: str) -> Callable[[click.Command], click.Command]:
-    """Add --program, --answer-limit and `more` of OPTIONS to a command, which then gets the Program as its `model`."""
-    names = ("program", *more, "answer_limit")
+def program_options(*more: str) -> Callable[[click.Command], click.Command]:
+    """Add --program, --answer-limit and `more` of OPTIONS to a command, which then takes a program or a model."""
 
     def decorate(command: click.Command) -> click.Command:
-        run = command.callback
+        callback = command.callback
         parameter = next(each for each in command.params if each.name == "model")
         is_required, parameter.required = parameter.required, False
 
-        def with_program(model: str | None, **given: Any) -> Any:
-            from ..programs.model import program_of
-
-            program = program_of(**{name: given.pop(name) for name in names})
+        def require_one_subject(model: str | None, program: str | None, **values: Any) -> Any:
             if program is not None and model is not None:
                 raise UsageError(
                     f"--program and the model {model!r} exclude each other; a command of several words needs quotes: "
@@ -56,14 +52,33 @@ def takes_program(*more: str) -> Callable[[click.Command], click.Command]:
                 )
             if is_required and program is None and model is None:
                 raise click.UsageError("Missing argument 'MODEL', or --program COMMAND.")
-            assert run is not None
-            with program or nullcontext():
-                return run(model=program or model, **given)
+            assert callback is not None
+            return callback(model=model, program=program, **values)
 
-        place = command.params.index(parameter) + 1
-        command.params[place:place] = [OPTIONS[name] for name in names]
-        command.callback = with_program
+        index = command.params.index(parameter) + 1
+        command.params[index:index] = [OPTIONS[name] for name in ("program", *more, "answer_limit")]
+        command.callback = require_one_subject
         return command
+
+    return decorate
+
+
+def takes_program(*more: str) -> Callable[[click.Command], click.Command]:
+    """Add the options of `program_options` to a command, and pass it the running `Program` as its `model`."""
+
+    def decorate(command: click.Command) -> click.Command:
+        callback = command.callback
+
+        def run_with_program(model: str | None, **values: Any) -> Any:
+            from ..programs.model import program_of
+
+            program = program_of(**{name: values.pop(name) for name in ("program", *more, "answer_limit")})
+            assert callback is not None
+            with program or nullcontext():
+                return callback(model=program or model, **values)
+
+        command.callback = run_with_program
+        return program_options(*more)(command)
 
     return decorate
 
@@ -87,7 +102,11 @@ def node(example: str, output: Path | None) -> None:
 
     Bodies are the program's own. It must flush each answer, and write its logs to standard error.
     """
-    source = (Path(__file__).parents[1] / "programs" / "examples" / EXAMPLES[example]).read_text("utf-8")
+    from importlib.resources import files
+
+    from .. import programs
+
+    source = (files(programs) / "examples" / EXAMPLES[example]).read_text("utf-8")
     if output is None:
         click.echo(source, nl=False)
     elif output.exists():

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
-from ..errors import UsageError
 from ..files import probe, write_text
 from ..programs import Program
+from .answer_output import report
 from .options import (
     STDOUT,
     Seconds,
@@ -18,15 +17,8 @@ from .options import (
     probe_targets,
     time_limit_option,
     trace_file,
-    write_json,
 )
 from .programs import takes_program
-
-if TYPE_CHECKING:
-    from ..loading import LoadedModel
-    from ..properties import UserProperty
-    from ..seeking.smallest import Shrunk
-    from ..trace import Trace
 
 EXPLORE_SECONDS = 20.0
 
@@ -36,20 +28,11 @@ EXPLORE_SECONDS = 20.0
 @trace_file
 @click.option("-o", "--output", required=True, metavar="OUT", help="The trace file to write.")
 @model_option
-@click.option(
-    "--property",
-    "property",
-    metavar="NAME",
-    help="The property to keep violated, or path.py:name for your own.  [default: that of the trace]",
-)
-@click.option(
-    "--explore-limit",
-    type=Seconds(),
-    default=EXPLORE_SECONDS,
-    show_default=True,
-    metavar="SECONDS",
-    help="The time limit for each exploration of a smaller bound.",
-)
+@click.option("--property", "property", metavar="NAME",
+              help="The property to keep violated, or path.py:name for your own.  "
+                   "[default: that of the trace]")  # fmt: skip
+@click.option("--explore-limit", type=Seconds(), default=EXPLORE_SECONDS, show_default=True, metavar="SECONDS",
+              help="The time limit for each exploration of a smaller bound.")  # fmt: skip
 @click.option("--local", is_flag=True, help="Only shrink this run; do not explore smaller bounds.")
 @time_limit_option
 @json_option
@@ -72,53 +55,17 @@ def shrink(
     """
     probe_targets(json_target, output)
     from ..progress import ProgressLine
-    from ..seeking.smallest import shrink_trace
-    from ..trace import read_trace, write_trace
+    from ..seeking.smallest import select_violated_property, shrink_trace
+    from ..trace import read_trace
     from ..trace.replay import reload
 
     trace = read_trace(file)
     loaded = reload(trace, model)
-    item = _property_of(trace, loaded, property)
+    item = select_violated_property(trace, loaded, property)
     with ProgressLine() as progress:
-        small = shrink_trace(
-            loaded,
-            trace,
-            item,
-            explore_seconds=None if local else explore_limit,
-            seconds=time_limit,
-            on_text=progress.text,
-            on_progress=progress,
-        )
-    write_trace(small.trace, output)
-    write_json(json_target, small.as_json())
-    if json_target != STDOUT:
-        _report_shrunk(small, output)
-    return small.exit_code
-
-
-def _property_of(trace: Trace, loaded: LoadedModel, property: str | None) -> str | UserProperty:
-    """The property to keep violated. Raises UsageError if the trace names none, or names a user's file."""
-    from ..properties import select_properties
-    from ..trace.values import printable
-
-    if property is None:
-        if trace.violation is None:
-            raise UsageError("the trace has no violation: name the property with --property")
-        property = trace.violation.property
-        if ":" in property or property.endswith(".py"):
-            raise UsageError(
-                f"the trace is about a property of your own, {printable(property)[:200]!r}; code is not run because a "
-                "file names it: give --property path/to/file.py:function"
-            )
-    return select_properties([property], loaded.model, trace.model)[0]
-
-
-def _report_shrunk(small: Shrunk, output: str) -> None:
-    from ..seeking.smallest import lines
-
-    for line in lines(small):
-        click.echo(line)
-    click.echo(f"\nwritten to {output}: `precede trace show {output}` prints it")
+        result = shrink_trace(loaded, trace, item, explore_seconds=None if local else explore_limit, seconds=time_limit,
+                              on_text=progress.text, on_progress=progress)  # fmt: skip
+    return report(result, output, json_target)
 
 
 @click.command()

@@ -14,17 +14,20 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from precede.checker.api.model_check import Checked, check
+    from precede.checker.api.model_check import check
     from precede.checker.api.proof import Theorem, prove
+    from precede.checker.api.results import Checked
     from precede.checker.bounds import Bounds
+    from precede.checker.stop_reason import StopReason
     from precede.checker.trace import read_trace
     from precede.checker.version import VERSION as __version__
 
-__all__ = ["Bounds", "Checked", "Theorem", "__version__", "check", "prove", "read_trace"]
+__all__ = ["Bounds", "Checked", "StopReason", "Theorem", "__version__", "check", "prove", "read_trace"]
 
 _PLACES = {
     "Bounds": ("bounds", "Bounds"),
-    "Checked": ("api.model_check", "Checked"),
+    "Checked": ("api.results", "Checked"),
+    "StopReason": ("stop_reason", "StopReason"),
     "Theorem": ("api.proof", "Theorem"),
     "__version__": ("version", "VERSION"),
     "check": ("api.model_check", "check"),

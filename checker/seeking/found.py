@@ -17,6 +17,7 @@ from ..programs import Program
 from ..properties import UserProperty
 from ..result import Judged
 from ..trace import Trace
+from ..trace.text import show_run
 from .search import Seeking, Sighting, Sought
 from .shrinking import Shrinking
 from .smallest import recorded
@@ -60,6 +61,15 @@ class SeekResult:
         """The shortest shrunk trace, or None; ties go to the property that is listed first."""
         traces = [self.violations[name].trace for name in self.properties if name in self.violations]
         return min(traces, key=lambda trace: len(trace.steps), default=None)
+
+    trace = shortest
+
+    def lines(self) -> Iterator[str]:
+        """Yield the verdicts, then the shortest counterexample step by step."""
+        yield from lines(self)
+        if self.trace is not None and (violation := self.trace.violation) is not None:
+            yield f"\nthe shortest, to {violation.property}: {violation.explanation}\n"
+            yield show_run(self.trace, differences=True)
 
     def as_json(self) -> dict[str, Any]:
         """The versioned JSON object of `precede seek --json`."""

@@ -10,15 +10,16 @@ from typing import Any
 from ..calls import ModelCalls
 from ..engine import Limits, Progress
 from ..engine.limits import Watch
-from ..errors import HOLDS, INCOMPLETE
+from ..errors import HOLDS, INCOMPLETE, UsageError
 from ..formats import SHRUNK
 from ..loading import LoadedModel
-from ..properties import UserProperty, name_of
+from ..properties import UserProperty, name_of, select_properties
 from ..result import Witness
 from ..run import Run
 from ..run.explanations import explain_lasso, taken_and_explained
 from ..stop_reason import INTERRUPTED, is_interrupt
 from ..trace import Trace, record
+from ..trace.values import printable
 from .intents import Followed
 from .shrinking import Shrinking, measure
 from .smaller_bounds import Answer, Exhausting
@@ -66,6 +67,10 @@ class Shrunk:
         """0; 3 where it was stopped early."""
         return HOLDS if self.stopped is None else INCOMPLETE
 
+    def lines(self) -> Iterator[str]:
+        """Yield the sizes before and after, and whether the run is proved smallest."""
+        return lines(self)
+
     def as_json(self) -> dict[str, Any]:
         """The versioned JSON object of `precede trace shrink --json`."""
         assert self.trace.violation is not None
@@ -92,6 +97,20 @@ class Shrunk:
         if self._proved(question):
             return None
         return self.answers[question].why if question in self.answers else "not explored"
+
+
+def select_violated_property(trace: Trace, loaded: LoadedModel, name: str | None) -> str | UserProperty:
+    """Return the property `name`, or else that of the trace. Raises UsageError if that is none or a user's file."""
+    if name is None:
+        if trace.violation is None:
+            raise UsageError("the trace has no violation: name the property with --property")
+        name = trace.violation.property
+        if ":" in name or name.endswith(".py"):
+            raise UsageError(
+                f"the trace is about a property of your own, {printable(name)[:200]!r}; code is not run because a "
+                "file names it: give --property path/to/file.py:function"
+            )
+    return select_properties([name], loaded.model, trace.model)[0]
 
 
 def shrink_trace(

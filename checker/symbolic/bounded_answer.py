@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
+from typing import Any
 
 from rich.text import Text
 
@@ -26,12 +27,18 @@ class BoundedAnswer:
         result, worst = self.result, self.result.shortest
         return None if worst is None else trace_of(result.calls, result.bounds, worst, result.witnesses[worst])
 
-    def result_lines(self, verbose: bool = True) -> list[str | Text]:
-        """The verdict and the table of properties. `verbose` has nothing to add."""
-        return verdict_lines(self.result)
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the result."""
+        return self.result.exit_code
 
-    def run_lines(self) -> Iterator[str | Text]:
-        """The shortest counterexample, step by step; nothing without one."""
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        return self.result.as_json()
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the verdict and the table of properties, then the shortest counterexample step by step."""
+        yield from verdict_lines(self.result)
         worst = self.result.shortest
         if worst is not None and self.trace is not None:
             yield f"\nthe shortest counterexample, to {worst}: {self.result.witnesses[worst].explanation}\n"

@@ -11,8 +11,7 @@ from precede.proofs.answering import TimeIsUp
 from precede.proofs.bounded import Bounds as Runs
 from precede.proofs.bounded import search
 
-from ..errors import UsageError
-from ..question import MOST_STEPS, MOST_Z3_PROCESSES, Question
+from ..question import Question
 from ..report import aligned, assumptions, unchecked_order
 from ..stop_reason import Stopped, StopReason
 from .bounded import BoundedResult, algorithm_of, judged, witness_of
@@ -26,11 +25,9 @@ def search_steps(
 ) -> BoundedResult:
     """Look for a shortest violation of each property in runs of at most `steps` steps and, if given, `sends` sends.
 
-    Raises UsageError for a model, property or bound that has no formulas.
+    Raises UsageError for a model or a property that has no formulas.
     """
     calls, bounds = question.calls, question.bounds
-    if not 1 <= steps <= MOST_STEPS or bounds.processes > MOST_Z3_PROCESSES:
-        raise UsageError(f"Z3 searches runs of 1 to {MOST_STEPS} steps of at most {MOST_Z3_PROCESSES} processes")
     algorithm = algorithm_of(calls)
     names = judged(question.properties, algorithm)
     started = time.perf_counter()

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
+
+from rich.text import Text
 
 from precede.models import Fact
 
@@ -13,6 +16,7 @@ from ..calls import ModelCalls
 from ..errors import HOLDS, INCOMPLETE, VIOLATED
 from ..event_text import name
 from ..formats import MINIMAL
+from ..report import aligned, assumptions
 from ..stop_reason import Stopped, StopReason
 from .past_as_run import holder_text, moves_text
 
@@ -94,6 +98,7 @@ class Minimal:
     questions: int = 0
     stopped: str | None = None
     seconds: float = 0.0
+    trace = None
 
     @property
     def verdict(self) -> str:
@@ -107,6 +112,46 @@ class Minimal:
     def exit_code(self) -> int:
         """As that of `precede check`."""
         return {"violated": VIOLATED, "incomplete": INCOMPLETE, "holds": HOLDS}[self.verdict]
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the model, the verdict, the table of facts and further figures."""
+        loaded = self.calls.loaded
+        readings = " ".join(f"{id}{letter}" for id, letter in loaded.readings.items())
+        yield f"{loaded.name}: {self.calls.model.title}{', readings ' + readings if readings else ''}"
+        yield self._describe_verdict() + "\n"
+        counts = self.held, self.decided, self.needed, self.indistinguishable
+        rows = [[kind, *(f"{count[kind]:,}" for count in counts)] for kind in KINDS]
+        heading = ["", "distinct", "looked at", "facts needed", "of these by any algorithm"]
+        yield from aligned([heading, *rows], right=(1, 2, 3, 4))
+        yield ""
+        yield from (f"  {line}" for line in self._describe_figures())
+
+    def _describe_verdict(self) -> str:
+        runs = f"runs of {assumptions(self.bounds)}, continued with at most {self.more} more"
+        if self.verdict == "violated":
+            ways = [what for what in (MISSING, REDUNDANT) if self.wrong_holders[what]]
+            what = f"facts are {' and '.join(ways)}" if ways else "the smallest sets are not those that are required"
+            return f"violated: {what}; in {runs}"
+        if self.verdict == "incomplete":
+            return f"incomplete: {self.stopped}; nothing missing or redundant so far, in {runs}"
+        holds = "the facts are the smallest set that is enough, and the only one"
+        return f"holds within the bound: {holds}; for all {runs}"
+
+    def _describe_figures(self) -> Iterator[str]:
+        yield f"{self.pasts_decided:,} pasts up to the names of processes, {self.questions:,} questions to Z3"
+        if self.lengths:
+            total, longest = sum(self.lengths.values()), max(self.lengths)
+            yield f"{total:,} continuations, one for each fact that is needed; the longest has {longest} steps"
+        if self.sizes:
+            sizes = ", ".join(f"{size} ({self.sizes[size]:,})" for size in sorted(self.sizes))
+            yield f"sizes of the smallest sets (and how often each occurs): {sizes}"
+        others = f"not the only one: {self.not_unique:,}; not the required set: {self.not_required:,}"
+        yield f"smallest sets that are {others}"
+        if self.disordered:
+            yield f"{self.disordered:,} states and copies after a violation of causal order were left out"
+        for what, wrong in self.wrong.items():
+            yield f"{what}, in {self.wrong_holders[what]:,} states and copies: {wrong.explanation}"
+        yield f"{self.seconds:.1f} s"
 
     def as_json(self) -> dict[str, Any]:
         """The versioned JSON object of `--json`."""

@@ -9,7 +9,7 @@ from functools import cache
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.cli.prove import asked
+from precede.checker.cli.check import parse_check
 from precede.checker.symbolic.refutations import FROM_Z3, committed, is_violated, trace_of
 from precede.checker.trace import read_trace
 from precede.checker.trace.file import as_text
@@ -62,7 +62,7 @@ def test_the_trace_is_a_shortest_one_and_not_wrong_before_its_last_step(id):
 @pytest.mark.sweep
 @pytest.mark.parametrize("id", quick(REFUTED, lambda id: id not in SLOW))
 def test_the_trace_is_what_the_command_writes(id):
-    written = trace_of(REFUTED[id], asked(REFUTED[id].refutation.check))
+    written = trace_of(REFUTED[id], parse_check(REFUTED[id].refutation.check).build_problem())
     assert run_alone(written) == run_alone(of(id))
 
 

@@ -1,0 +1,136 @@
+"""Results of the API: the `Report` that a dispatcher returns, and the `Checked` that a Python caller gets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, Protocol, Self
+
+from ..result import Result
+from ..stop_reason import StopReason, reason_of
+
+if TYPE_CHECKING:
+    from ..trace import Trace
+
+
+class Report(Protocol):
+    """The outcome of a job, in the forms that a command writes."""
+
+    @property
+    def trace(self) -> Trace | None:
+        """The run that `--trace` writes, usually a counterexample; None if there is none."""
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the command."""
+
+    def lines(self) -> Iterable[object]:
+        """Return the text for people, as strings or rich text."""
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned document of `--json`."""
+
+
+def save_trace(trace: Trace | None, path: str | Path | None) -> bool:
+    """Write a trace, if there is one and `path` is given. Return whether a file was written."""
+    if path is None or trace is None:
+        return False
+    from ..trace import write_trace
+
+    write_trace(trace, path)
+    return True
+
+
+class PropertyVerdict(Protocol):
+    """The verdict on one property."""
+
+    @property
+    def name(self) -> str:
+        """The name of the property."""
+
+    @property
+    def verdict(self) -> str:
+        """`holds`, `violated`, `incomplete` or `not applicable`; after `prove`, `proved`, `violated` or `open`."""
+
+    @property
+    def trace_length(self) -> int | None:
+        """After `check`: the number of steps of the counterexample, or None."""
+
+
+class Checked(str):
+    """The result of `check`. It is true if the properties hold.
+
+    As a string it is the output of the command, so `assert result.holds, result` shows the counterexample. Each field
+    of the JSON is an attribute; the fields depend on the mode, and only the common ones are typed here.
+    """
+
+    result: Any
+    """The engine's own result: a `Result`, unless Z3, directed search, sizes or silence were asked for."""
+    json: dict[str, Any]
+    """The document of `--json`."""
+    trace: Trace | None
+    """The shortest counterexample as a recorded run (for sizes, the run to a largest packet); None without one."""
+    exit_code: int
+    model: str
+    readings: dict[str, str]
+    seconds: float
+    complete: bool
+    stopped: str | None
+    """Why the search ended early, as a sentence; None if it did not."""
+    distinct_states: int | None
+    transitions: int | None
+    depth: int | None
+
+    @classmethod
+    def of(cls, lines: Iterable[object], result: Any, json: dict[str, Any], trace: Trace | None) -> Self:
+        """Return a result whose text consists of `lines`."""
+        checked = cls("\n".join(str(line) for line in lines))
+        checked.result, checked.json, checked.trace = result, json, trace
+        return checked
+
+    @classmethod
+    def from_report(cls, report: Report) -> Self:
+        """Return the result for a report. A report that wraps the engine's own result has it as `result`."""
+        return cls.of(report.lines(), getattr(report, "result", report), report.as_json(), report.trace)
+
+    @property
+    def holds(self) -> bool:
+        """Whether the whole bound was explored, there was something to check, and nothing is violated."""
+        return self.verdict == "holds"
+
+    @property
+    def verdict(self) -> str:
+        """`holds`, `violated`, `incomplete` or `not applicable`; the last one also for sizes, which check nothing."""
+        return str(self.json.get("verdict", "not applicable"))
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        """Why the search ended early; None if it did not."""
+        return reason_of(self.json.get("stopped"))
+
+    @property
+    def properties(self) -> dict[str, PropertyVerdict]:
+        """The verdict on each property, by name."""
+        verdicts: Iterable[Any]
+        if isinstance(self.result, Result):
+            verdicts = self.result.properties
+        else:
+            verdicts = (SimpleNamespace(name=name, **each) for name, each in self.json.get("properties", {}).items())
+        return {verdict.name: verdict for verdict in verdicts}
+
+    def __getattr__(self, name: str) -> Any:
+        fields = vars(self).get("json", {})
+        if name not in fields:
+            raise AttributeError(f"the result has no field {name!r}; it has {', '.join(fields)}")
+        return fields[name]
+
+    def __bool__(self) -> bool:
+        return self.holds
+
+    def __repr__(self) -> str:
+        return str(self)
+
+    def _repr_html_(self) -> str | None:
+        shown = self.result if isinstance(self.result, Result) else self.trace
+        return None if shown is None else shown._repr_html_()

@@ -1,0 +1,69 @@
+"""Range and type checks of the options types. A command and its Python function get the same one-line errors."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import fields
+from math import inf
+from numbers import Integral, Real
+from typing import Any, NamedTuple
+
+from ..errors import UsageError
+
+KEYWORDS = {
+    "self_addressed": "self", "duplicates": "duplicate", "losses": "lose", "crashes": "crash", "restarts": "restart",
+    "settings": "set", "readings": "reading", "properties": "property", "hints": "hint",
+}  # fmt: skip
+"""The keyword and flag of each field that is spelled differently from them."""
+
+
+class Integer(NamedTuple):
+    """An integer from `least` to `most`."""
+
+    least: float = -inf
+    most: float = inf
+
+
+class Duration:
+    """A positive, finite number of seconds."""
+
+
+Rule = Integer | Duration | tuple[str, ...]
+"""The values that a field accepts; a tuple of strings lists them."""
+
+
+def flag_of(field: str) -> str:
+    """Return the command-line flag of a field."""
+    return "--" + KEYWORDS.get(field, field).replace("_", "-")
+
+
+def changed_fields(options: Any) -> list[str]:
+    """Return the names of the fields of a dataclass that differ from their defaults."""
+    return [field.name for field in fields(options) if getattr(options, field.name) != field.default]
+
+
+def validate(options: Any, rules: Mapping[str, Rule]) -> None:
+    """Raise UsageError for the first changed field of `options` that breaks its rule."""
+    for name in changed_fields(options):
+        value, rule = getattr(options, name), rules.get(name)
+        if isinstance(rule, Integer):
+            if not isinstance(value, Integral):
+                raise UsageError(f"{KEYWORDS.get(name, name)}={value!r}: give an integer")
+            if not rule.least <= int(value) <= rule.most:
+                allowed = f"at least {rule.least}" if rule.most == inf else f"{rule.least} to {rule.most}"
+                raise UsageError(f"{flag_of(name)} {value}: give {allowed}")
+        elif isinstance(rule, Duration):
+            if not (isinstance(value, Real) and 0 < float(value) < inf):
+                raise UsageError(f"{name}={value!r}: give a positive number of seconds")
+        elif rule is not None and value not in rule:
+            raise UsageError(f"{flag_of(name)} {value}: choose one of {', '.join(map(str, rule))}")
+
+
+def several(given: Any) -> tuple[Any, ...]:
+    """Return one value, or several, as a tuple."""
+    return (given,) if isinstance(given, str) or callable(given) else tuple(given)
+
+
+def as_settings(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ...]:
+    """Return the parameters of a model as NAME=VALUE strings."""
+    return tuple(f"{name}={value}" for name, value in given.items()) if isinstance(given, Mapping) else several(given)

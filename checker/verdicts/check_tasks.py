@@ -1,0 +1,29 @@
+"""The registry task for options of `precede check`."""
+
+from __future__ import annotations
+
+from ..api.model_check import CheckOptions, Mode
+from ..engine import Limits
+from ..errors import UsageError
+from .comparing import Measure
+from .exploring import Check, Seek
+from .silences import Silences
+from .solving import BoundedRuns
+from .tools import Task
+
+
+def check_task(options: CheckOptions) -> Task:
+    """Return the task for the mode of the options. Unlike `run_check`, a task checks the properties that rows name."""
+    problem = options.build_problem()
+    if options.silence is not None:
+        if options.sends is None:
+            raise UsageError("with --silence, give --sends too")
+        return Silences(problem, options.silence)
+    match options.mode:
+        case Mode.SIZES:
+            return Measure(problem, problem.limits or Limits())
+        case Mode.Z3:
+            return BoundedRuns(problem.calls, problem.bounds, options.max_steps, options.sends, options.time_limit)
+        case Mode.DIRECTED:
+            return Seek(problem, options.max_runs, options.seed, options.time_limit)
+    return Check(problem)
