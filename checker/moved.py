@@ -65,6 +65,7 @@ MODULES = {
     "minimal_cuts": "symbolic.past_as_run",
     "packet_size": "calls.packet_size",
     "pipeline.audit.columns": "pipeline.audit.readers.columns",
+    "pipeline.audit.compiled": "engine.compiled",
     "pipeline.audit.expressions": "pipeline.audit.readers.expressions",
     "pipeline.audit.matching": "pipeline.audit.readers.matching",
     "pipeline.audit.ndjson": "pipeline.audit.readers.ndjson",

@@ -49,8 +49,7 @@ def require_alike(
 
 
 def _require_of_specification(calls: ModelCalls, bounds: Bounds) -> None:
-    from .tlc import require_symmetry
-    from .tlc.declared import MODULES
+    from .tlc.declared import MODULES, require_symmetry
 
     loaded = calls.loaded
     if loaded.name in MODULES:

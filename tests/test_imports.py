@@ -77,3 +77,28 @@ def test_the_checker_reaches_the_proofs_in_few_places():
     users = {name for name, other in imports() if name.startswith(CHECKER) and other.startswith("precede.proofs")}
     allowed = ("symbolic.", "verdicts.solving", "verdicts.keeping")
     assert [name for name in users if not name.removeprefix(CHECKER).startswith(allowed)] == []
+
+
+LOADER = {
+    f"{CHECKER}engine.{name}"
+    for name in ("compiled", "compiler", "native", "origins", "packaged", "ahead", "prefetching", "bounds_checks")
+}
+
+
+def test_only_the_kernel_builder_goes_past_the_interface_of_the_native_loader():
+    used = {other for name, other in imports() if name not in LOADER and not name.startswith(f"{CHECKER}building")}
+    assert used & LOADER == {f"{CHECKER}engine.compiled"}
+
+
+def test_the_native_loader_imports_only_the_foundation():
+    used = {other for name, other in imports() if name in LOADER} - LOADER
+    assert used <= {CHECKER + name for name in ("errors", "files", "portable", "clock")}
+
+
+def test_only_the_native_loader_imports_numba_and_llvmlite():
+    users = {
+        name
+        for name, path in MODULES.items()
+        if re.search(r"^\s*(from|import) (numba|llvmlite)\b", path.read_text(), re.MULTILINE)
+    }
+    assert users and users <= LOADER

@@ -6,9 +6,10 @@ The `*.kernels` files of the package list every kernel with its argument types.
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryFile
@@ -17,8 +18,7 @@ from typing import Any
 import numpy as np
 
 from ..portable import processors
-from .compiled import kept_code, no_helpers
-from .native import Kernel, taken_apart
+from .native import Kept, Kernel, taken_apart
 from .origins import name_of
 from .packaged import FILE, Packaged, packaged
 
@@ -28,16 +28,24 @@ BYTES_A_SECOND = 5_000
 START = 2
 """Seconds needed to import the compiler."""
 
+IN_HELPER = "PRECEDE_KERNEL_HELPER"
+"""Set in the environment of the compiling subprocesses, which must not start further ones."""
+
+Lookup = Callable[[Kernel, str], Kept | None]
+"""Returns the existing native code of a kernel, given the name of that code."""
+
 Task = tuple[str, list[Any]]
 """A kernel's qualified name, and its argument types as text."""
 
 
-def needed_with(kernel: Kernel) -> list[Packaged]:
+def needed_with(kernel: Kernel, lookup: Lookup) -> list[Packaged]:
     """The kernels that are used together with this one and have no current native code."""
+    if IN_HELPER in os.environ:
+        return []
     files = Path(__file__).parents[1].rglob(FILE)
     listed = [each for file in files for each in packaged(file.parent).values()]
     occasions = {each.occasion for each in listed if each.kernel == kernel.name}
-    return [each for each in listed if each.occasion in occasions and _is_missing(each)]
+    return [each for each in listed if each.occasion in occasions and _is_missing(each, lookup)]
 
 
 def seconds_for(kernels: Sequence[Packaged]) -> int:
@@ -69,17 +77,17 @@ def _started(share: list[Task]) -> subprocess.Popen[bytes]:
         tasks.write(json.dumps(share).encode())
         tasks.seek(0)
         return subprocess.Popen(
-            [sys.executable, "-m", "precede.checker.engine.ahead"], stdin=tasks, stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL,
+            [sys.executable, "-m", __name__], stdin=tasks, stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL, env=os.environ | {IN_HELPER: "1"},
         )  # fmt: skip
 
 
-def _is_missing(listed: Packaged) -> bool:
+def _is_missing(listed: Packaged, lookup: Lookup) -> bool:
     found = _current(listed.kernel, listed.kinds)
     if found is None:
         return False
     kernel, arguments = found
-    return kept_code(kernel, name_of(kernel, taken_apart(arguments)[0])) is None
+    return lookup(kernel, name_of(kernel, taken_apart(arguments)[0])) is None
 
 
 def _current(name: str, kinds: list[Any]) -> tuple[Kernel, tuple[Any, ...]] | None:
@@ -126,7 +134,6 @@ def _filled(shape: Any, left: Iterator[Any]) -> Any:
 
 
 if __name__ == "__main__":
-    no_helpers()
     for task in json.load(sys.stdin):
         if found := _current(*task):
             found[0].prepare(found[1])

@@ -14,7 +14,6 @@ import shutil
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -22,10 +21,16 @@ from typing import Any
 import llvmlite
 import numpy as np
 
-from .limits import no_call
-from .native import Entry, Kept, Kernel, Kinds, keep, load, processor
+from ..clock import pause_time_limit
+from .native import Choice, Entry, Kept, Kernel, Kinds, flat, keep, load, prefetch, processor
 from .origins import name_of
 from .packaged import fits, packaged
+
+__all__ = ["Choice", "compilation_notes", "flat", "inlined", "kept_kernels", "kernel", "prefetch"]
+"""The whole interface of the native loader. Only the builder of the packaged kernels imports its other modules."""
+
+BOUNDS_CHECKS = os.environ.get("PRECEDE_BOUNDS_CHECKS", "") not in ("", "0")
+"""Whether kernels bypass the loader and run through `numba.njit` with bounds checks (`bounds_checks`)."""
 
 ROOM = 16 << 20
 """Free bytes required in a new cache folder; all kernels together need less."""
@@ -86,7 +91,6 @@ def _forget_old(folder: Path) -> None:
             shutil.rmtree(old, ignore_errors=True)
 
 
-_may_start_others = [True]
 _compiled_here: list[str] = []
 """The kernels that this process had to compile."""
 
@@ -108,12 +112,20 @@ def kept_kernels() -> frozenset[str]:
 def kernel(function: Callable[..., Any]) -> Kernel:
     """`function` as native code that runs without the interpreter lock. It may neither make nor return arrays, nor
     raise; it returns integers and truth values, or nothing."""
-    return Kernel(function, False, _provided)
+    return _wrap(function, inline=False)
 
 
 def inlined(function: Callable[..., Any]) -> Kernel:
     """Like `kernel`, but inlined into its callers, since a call would pass every array of every bundle."""
-    return Kernel(function, True, _provided)
+    return _wrap(function, inline=True)
+
+
+def _wrap(function: Callable[..., Any], *, inline: bool) -> Kernel:
+    if BOUNDS_CHECKS:
+        from .bounds_checks import CheckedKernel
+
+        return CheckedKernel(function, inline, _provided)
+    return Kernel(function, inline, _provided)
 
 
 def kept_code(kernel: Kernel, name: str) -> Kept | None:
@@ -128,8 +140,8 @@ def _provided(kernel: Kernel, arguments: tuple[Any, ...], kinds: Kinds) -> Entry
     name = name_of(kernel, kinds)
     kept = kept_code(kernel, name)
     if kept is None:
-        with no_call("the compilation of a kernel"):
-            if CACHE is not None and _may_start_others:
+        with pause_time_limit("the compilation of a kernel"):
+            if CACHE is not None:
                 _compile_together(kernel)
             kept = kept_code(kernel, name) or _compiled(kernel, arguments, name)
         _compiled_here.append(name)
@@ -137,9 +149,9 @@ def _provided(kernel: Kernel, arguments: tuple[Any, ...], kinds: Kinds) -> Entry
 
 
 def _compiled(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> Kept:
-    compile_now = import_module(".compiler", __package__).compiled  # imported late, because Numba loads slowly
-    import_module(".prefetching", __package__)
-    made: Kept = compile_now(kernel, arguments, name)
+    from . import compiler, prefetching  # noqa: F401 - imported late, because Numba loads slowly
+
+    made = compiler.compiled(kernel, arguments, name)
     if CACHE is not None:
         keep(CACHE / f"{name}{SUFFIX}", made)
     return made
@@ -147,14 +159,10 @@ def _compiled(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> Kept:
 
 def _compile_together(kernel: Kernel) -> None:
     """Compile all kernels that are used together with this one, and tell the user how long it will take."""
-    ahead = import_module(".ahead", __package__)
-    kernels = ahead.needed_with(kernel)
+    from . import ahead
+
+    kernels = ahead.needed_with(kernel, kept_code)
     if len(kernels) > 1 and sys.stderr is not None:
         seconds = ahead.seconds_for(kernels)
         print(COMPILING.format(len(kernels), seconds), file=sys.stderr, flush=True)
         ahead.compile_ahead(kernels)
-
-
-def no_helpers() -> None:
-    """Stop this process from starting other processes to compile kernels."""
-    _may_start_others.clear()

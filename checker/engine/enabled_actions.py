@@ -9,10 +9,9 @@ from typing import NamedTuple
 import numpy as np
 
 from .arrays import DOWN, Array, mix, pair_key, place_of
-from .compiled import inlined, kernel
+from .compiled import inlined, kernel, prefetch
 from .interning import joint_of
 from .local_steps import UNKNOWN
-from .native import prefetch
 
 UNORDERED = 0
 FIFO = 1

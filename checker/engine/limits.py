@@ -5,13 +5,13 @@ from __future__ import annotations
 import signal
 import sys
 import threading
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from types import FrameType, TracebackType
 from typing import Any
 
+from ..clock import paused_for, search_time
 from ..errors import Stop
 from ..loading.user_code import running_call
 from ..portable import alarm_is_set, current_memory, set_alarm, signals
@@ -34,26 +34,6 @@ class Limits:
 
 GRACE = 2.0
 """Seconds after the time limit before a model call that does not return is aborted."""
-
-
-_instead: list[str] = []
-"""Descriptions of the `no_call` activities that are running, innermost last."""
-
-_apart = [0.0]
-"""Seconds that this process has spent inside `no_call`."""
-
-
-@contextmanager
-def no_call(what: str) -> Iterator[None]:
-    """Pause the time limit for an activity outside the search, such as compiling. `what` describes the activity."""
-    _instead.append(what)
-    begun = time.monotonic()
-    try:
-        yield
-    finally:
-        _instead.pop()
-        if not _instead:
-            _apart[0] += time.monotonic() - begun
 
 
 _received: list[list[int]] = []
@@ -82,7 +62,7 @@ class BrokenOff(Stop):
     """Aborts a model call that outlasts the time limit or Ctrl-C. A second Ctrl-C raises it anywhere."""
 
     def __init__(self) -> None:
-        super().__init__(f"{_instead[-1] if _instead else 'the last call of the model'} was broken off")
+        super().__init__(f"{paused_for() or 'the last call of the model'} was broken off")
 
 
 class Watch:
@@ -96,7 +76,7 @@ class Watch:
         self.engine = engine
         self.limits = limits
         self.on_progress = on_progress
-        self._started = time.monotonic() - _apart[0]
+        self._started = search_time()
         self.reason: Stopped | None = None
         self.finished = False
         self._old_handlers: dict[int, Any] = {}
@@ -141,9 +121,9 @@ class Watch:
             return
         before, self._call = self._call, running_call(frame)
         is_stuck = not is_interrupt(self.reason) or (before is not None and before is self._call)
-        if not _instead and self.interrupted() and is_stuck:
+        if not paused_for() and self.interrupted() and is_stuck:
             raise BrokenOff
-        goes_on = self.reason is None and not _instead
+        goes_on = self.reason is None and not paused_for()
         left = self._seconds_left() if self.limits.seconds and goes_on else 0.0
         set_alarm(max(0.0, left) + GRACE)
 
@@ -153,8 +133,8 @@ class Watch:
 
     @property
     def seconds(self) -> float:
-        """Seconds since the start, without those of `no_call`."""
-        return time.monotonic() - _apart[0] - self._started
+        """Seconds since the start, without those of `pause_time_limit`."""
+        return search_time() - self._started
 
     def _seconds_left(self) -> float:
         return (self.limits.seconds or 0.0) - self.limits.spent - self.seconds

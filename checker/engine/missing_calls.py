@@ -7,9 +7,8 @@ from __future__ import annotations
 import numpy as np
 
 from .arrays import DOWN, pair_key, place_of
-from .compiled import kernel
+from .compiled import kernel, prefetch
 from .local_steps import ASKED, UNKNOWN, WAITS
-from .native import prefetch
 from .step_batches import next_number, send_key
 
 

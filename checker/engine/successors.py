@@ -12,7 +12,7 @@ from __future__ import annotations
 import numpy as np
 
 from .arrays import DOWN
-from .compiled import inlined, kernel
+from .compiled import inlined, kernel, prefetch
 from .enabled_actions import (
     RENDEZVOUS,
     UNKNOWN_STEP,
@@ -29,7 +29,6 @@ from .enabled_actions import (
 from .interning import joint_of
 from .local_steps import WAITS_NEEDLESSLY
 from .local_verdicts import NEEDLESS_DELAY, PACKET_MISSING, PACKET_REDUNDANT, STUCK
-from .native import prefetch
 from .pasts import is_subset
 from .rows import (
     add_successor,

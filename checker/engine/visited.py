@@ -11,8 +11,7 @@ from __future__ import annotations
 import numpy as np
 
 from .arrays import mix
-from .compiled import kernel
-from .native import flat, prefetch
+from .compiled import flat, kernel, prefetch
 from .rows import hash_row
 from .successors import expand_row
 

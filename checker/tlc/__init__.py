@@ -9,11 +9,11 @@ Rooms: `declared` (what a specification can say), `configuration` (what TLC read
 
 from .comparing import Row, StateSets, compare, compare_states, judging_alike
 from .configuration import require_specification
-from .declared import require_counterpart
+from .declared import require_counterpart, require_symmetry
 from .result import Simulation, TlcResult
 from .running import run_tlc, temporal_of
 from .schedule import schedule_of
-from .symmetry import compare_orbits, require_symmetry
+from .symmetry import compare_orbits
 from .values import show
 
 __all__ = [

@@ -67,6 +67,13 @@ DEFINED = re.compile(r"^(\w+)(?:\([^=]*?\))?[ \t]*==", re.MULTILINE)
 EXTENDED = re.compile(r"^[ \t]*EXTENDS\s+(\w+(?:\s*,\s*\w+)*)", re.MULTILINE)
 INSTEAD = "use `precede check`"
 
+NUMBERED = re.compile(r"(?:/\\|ASSUME|==)[ \t]*(?P<when>[^\n]*?=>)?[ \t]*Procs\s*=\s*1\.\.")
+"""An assumption that the processes are numbers, and when."""
+
+WHEN = re.compile(r'\s*(\w+)\s*(?:=\s*"(\w+)"|\\in\s*\{([^}]*)\})\s*=>')
+CHOSEN = re.compile(r"CHOOSE \w+ \\in Procs\b")
+REDUCED = "--symmetry"
+
 
 def class_of(model: str) -> type[Model]:
     """The class of a model that has a specification."""
@@ -155,6 +162,40 @@ def require_counterpart(
     for name in settings or ():
         if name not in constants_of(module):
             raise UsageError(f"--set {name}: {module}.tla has no such constant; {INSTEAD}")
+
+
+def require_symmetry(
+    model: str,
+    readings: Mapping[str, str],
+    bounds: Bounds,
+    settings: Mapping[str, Any] | None = None,
+    temporal: Sequence[str] = (),
+) -> None:
+    """Raise UsageError where the names of processes matter, or TLC would not see what is asked."""
+    if temporal:
+        raise UsageError(f"{REDUCED} and --temporal exclude each other: TLC may miss violations of liveness then")
+    if bounds.dests == "groups":
+        raise UsageError(f"{REDUCED}: groups tell processes apart")
+    named = [name for name, value in declared_settings(model, settings).items() if not isinstance(value, int) and value]
+    if named:
+        raise UsageError(f"{REDUCED}: {named[0]} tells processes apart")
+    letters = {id.replace("-", "_"): str(field.default) for id, (field, _) in class_of(model).readings().items()}
+    letters |= {id.replace("-", "_"): letter for id, letter in readings.items()}
+    for module in modules_of(MODULES[model]):
+        source = source_of(module)
+        if CHOSEN.search(source):
+            raise UsageError(f"{REDUCED}: {module}.tla chooses one of the processes")
+        for found in NUMBERED.finditer(source):
+            if _applies(found["when"], letters):
+                why = "" if found["when"] is None else f" where {found['when'].removesuffix('=>').strip()}"
+                raise UsageError(f"{REDUCED}: in {module}.tla the processes are the numbers 1 to n{why}")
+
+
+def _applies(when: str | None, letters: Mapping[str, str]) -> bool:
+    condition = None if when is None else WHEN.fullmatch(when)
+    if condition is None or condition[1] not in letters:
+        return True
+    return letters[condition[1]] in re.findall(r"\w+", condition[2] or condition[3])
 
 
 def _require_reading(model: str, reading_id: str, letter: str) -> None:

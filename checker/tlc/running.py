@@ -21,11 +21,10 @@ from .configuration import (
     write_specification,
 )
 from .coverage import ActionCount, action_counts
-from .declared import MODULES, class_of, definitions, require_counterpart
+from .declared import MODULES, class_of, definitions, require_counterpart, require_symmetry
 from .endings import why_incomplete
 from .output import TlcOutput
 from .result import LIVENESS, Simulation, TlcResult
-from .symmetry import require_symmetry
 from .tools import find_jar, find_java, supports_parallel_liveness
 
 MEGABYTE = 2**20

@@ -11,7 +11,7 @@ from precede.checker.errors import UsageError
 from precede.checker.loading import load_model
 from precede.checker.result import ReceiveEvent, Schedule, SendEvent
 from precede.checker.run import Run
-from precede.checker.tlc import compare_orbits, require_symmetry, schedule_of, symmetry
+from precede.checker.tlc import compare_orbits, declared, require_symmetry, schedule_of
 from precede.checker.tlc.mapping import image_of
 from precede.checker.tlc.schedule import whole_state
 from precede.checker.tlc.symmetry import namings
@@ -120,8 +120,8 @@ def test_a_trace_whose_names_change_on_the_way_is_one_run():
     ],
 )
 def test_symmetry_is_refused_where_processes_are_compared(monkeypatch, source, says):
-    monkeypatch.setattr(symmetry, "source_of", lambda module: source if module == "RST" else "")
-    monkeypatch.setattr(symmetry, "modules_of", lambda module: (module, "CausalSystem"))
+    monkeypatch.setattr(declared, "source_of", lambda module: source if module == "RST" else "")
+    monkeypatch.setattr(declared, "modules_of", lambda module: (module, "CausalSystem"))
     if says is None:
         require_symmetry("rst", {}, BOUNDS)
         return

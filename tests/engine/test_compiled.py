@@ -12,7 +12,7 @@ import pytest
 from numpy.typing import NDArray
 
 from precede.checker.engine import compiled, native
-from precede.checker.engine.native import flat
+from precede.checker.engine.compiled import flat, prefetch
 from precede.checker.errors import EnvironmentProblem
 
 pytestmark = pytest.mark.filterwarnings("error")
@@ -188,3 +188,23 @@ def test_a_compiler_that_is_switched_off_is_named(folder: Path, monkeypatch: pyt
     monkeypatch.setattr("numba.core.config.DISABLE_JIT", 1)
     with pytest.raises(EnvironmentProblem, match="NUMBA_DISABLE_JIT switches the compiler off"):
         compiled.kernel(total)(*arguments())
+
+
+def test_with_bounds_checks_an_index_out_of_range_raises(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(compiled, "BOUNDS_CHECKS", True)
+    monkeypatch.setitem(globals(), "element", compiled.inlined(element))
+    monkeypatch.setattr(size, "functions", {Inner: compiled.kernel(row_sum)})
+    checked, inner = compiled.kernel(tenfold), Inner(np.arange(12, dtype=np.int32).reshape(6, 2), np.array([1]))
+    assert checked(inner) == 10 + 11
+    with pytest.raises(IndexError):
+        checked(inner._replace(rows=inner.rows[:5]))
+    assert list(folder.iterdir()) == []
+
+
+def element(values, index):
+    prefetch(values, 1000)
+    return flat(values)[index]
+
+
+def row_sum(bundle, start):
+    return element(bundle.rows, start) + element(bundle.rows, start + 1)

@@ -17,9 +17,10 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
+from precede.checker.clock import pause_time_limit
 from precede.checker.engine import Limits, Progress, explore
 from precede.checker.engine.compiled import kernel
-from precede.checker.engine.limits import BrokenOff, Watch, no_call
+from precede.checker.engine.limits import BrokenOff, Watch
 from precede.checker.errors import ModelError
 from precede.checker.loading import LoadedModel, load_model
 from precede.checker.properties import UserProperty
@@ -199,12 +200,12 @@ def test_a_model_that_never_answers_is_broken_off_at_the_time_limit() -> None:
 def test_what_is_no_part_of_a_search_takes_nothing_of_its_time(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("precede.checker.engine.limits.GRACE", 0.1)
     now = [0.0]
-    monkeypatch.setattr("precede.checker.engine.limits.time", SimpleNamespace(monotonic=lambda: now[0]))
-    monkeypatch.setattr("precede.checker.engine.limits._apart", [0.0])
+    monkeypatch.setattr("precede.checker.clock.time", SimpleNamespace(monotonic=lambda: now[0]))
+    monkeypatch.setattr("precede.checker.clock._paused_seconds", [0.0])
     reasons = []
     broken_off = pytest.raises(BrokenOff, match="the last call of the model was broken off")
     with broken_off, Watch(Limits(seconds=0.1), None) as watch:
-        with no_call("the compilation of a kernel"):
+        with pause_time_limit("the compilation of a kernel"):
             now[0] += 1
             signal.raise_signal(signal.SIGALRM)
             reasons.append(watch.reason)
@@ -217,7 +218,10 @@ def test_what_is_no_part_of_a_search_takes_nothing_of_its_time(monkeypatch: pyte
 def test_a_second_interrupt_says_what_it_broke_off() -> None:
     with Watch(Limits(), None):
         signal.raise_signal(signal.SIGINT)
-        with no_call("the compilation of a kernel"), pytest.raises(BrokenOff, match="of a kernel was broken off"):
+        with (
+            pause_time_limit("the compilation of a kernel"),
+            pytest.raises(BrokenOff, match="of a kernel was broken off"),
+        ):
             signal.raise_signal(signal.SIGINT)
 
 

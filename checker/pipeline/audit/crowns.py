@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 import numpy as np
 
+from ...engine.compiled import kernel
 from .chains import chain
-from .compiled import kernel
 from .execution import Array, Execution
 from .pairing import Ordered, Paired, by_process
 from .synchrony import stuck_messages

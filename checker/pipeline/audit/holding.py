@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from .compiled import kernel
+from ...engine.compiled import kernel
 from .execution import Array, Execution
 from .pairing import Ordered, Paired
 from .tables import DELIVER, SEND

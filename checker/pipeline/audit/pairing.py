@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from .compiled import kernel
+from ...engine.compiled import kernel
 from .execution import Array, Execution
 from .tables import DELIVER, OTHER, RECEIVE, SEND
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from .compiled import kernel
+from ...engine.compiled import kernel
 from .execution import Array, Execution
 from .pairing import Ordered, Paired, by_process
 from .tables import DELIVER, SEND

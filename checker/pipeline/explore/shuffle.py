@@ -21,8 +21,7 @@ import numpy as np
 import pyarrow as pa
 
 from ...engine.arrays import Array, mix
-from ...engine.compiled import inlined, kernel
-from ...engine.native import prefetch
+from ...engine.compiled import inlined, kernel, prefetch
 from ..places import Place
 from .names import names_of_rows
 from .rows import lay_out, take_apart

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...engine.compiled import inlined, kernel
-from ...engine.native import flat
-
-__all__ = ["clear", "copy", "flat", "inlined", "kernel", "part"]
+from ...engine.compiled import flat, kernel
 
 part = kernel
 """A function that is compiled as part of the kernels that call it."""

@@ -7,7 +7,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from .compiled import copy, flat
+from ...engine.compiled import flat
+from .compiled import copy
 from .drawing import fold
 from .kernel_parts import READY, register
 from .workload import Schedule

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ...engine.native import Choice
+from ...engine.compiled import Choice
 from .compiled import part
 
 PARTS = {

@@ -11,7 +11,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from .compiled import inlined, kernel, part
+from ...engine.compiled import inlined, kernel
+from .compiled import part
 from .drawing import drawn_delay
 from .kernel_parts import (
     ANY,

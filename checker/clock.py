@@ -1,0 +1,36 @@
+"""The clock of time limits, which does not count activities outside a search, such as compiling a kernel."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+_active_pauses: list[str] = []
+"""Descriptions of the running `pause_time_limit` activities, innermost last."""
+
+_paused_seconds = [0.0]
+"""Seconds that this process has spent inside `pause_time_limit`."""
+
+
+@contextmanager
+def pause_time_limit(activity: str) -> Iterator[None]:
+    """Pause the time limit during an activity outside the search. `activity` describes it for the user."""
+    _active_pauses.append(activity)
+    start = time.monotonic()
+    try:
+        yield
+    finally:
+        _active_pauses.pop()
+        if not _active_pauses:
+            _paused_seconds[0] += time.monotonic() - start
+
+
+def paused_for() -> str | None:
+    """Return the innermost activity that pauses the time limit, or None if the clock is running."""
+    return _active_pauses[-1] if _active_pauses else None
+
+
+def search_time() -> float:
+    """Return `time.monotonic()` without the seconds of all finished pauses."""
+    return time.monotonic() - _paused_seconds[0]

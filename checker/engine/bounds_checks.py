@@ -1,0 +1,73 @@
+"""Runs kernels through `numba.njit` with bounds checks, where an index out of range raises IndexError.
+
+`PRECEDE_BOUNDS_CHECKS=1` selects this mode. It uses only the public API of Numba and neither `compiler` nor stored
+native code, so it also cross-checks them. Every process compiles its kernels anew; `NUMBA_OPT=0` makes that faster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from types import FunctionType
+from typing import Any
+
+import numba
+from numba.extending import overload
+
+from ..clock import pause_time_limit
+from .native import Choice, Kernel, flat, prefetch, taken_apart
+
+OPTIONS: dict[str, Any] = {"boundscheck": True, "nogil": True, "error_model": "numpy"}
+
+
+class CheckedKernel(Kernel):
+    """A kernel that Numba compiles and calls, with bounds checks."""
+
+    def __call__(self, *arguments: Any) -> Any:
+        """Call the kernel. Raises IndexError for an index out of range, and TypeError as `Kernel` does."""
+        taken_apart(arguments)  # refuse the arguments that the loader refuses
+        dispatcher, signature = _jit(self), tuple(map(numba.typeof, arguments))
+        if signature not in dispatcher.signatures:
+            with pause_time_limit("the compilation of a kernel"):
+                dispatcher.compile(signature)
+        return dispatcher(*arguments)
+
+
+def _skip_prefetch(values: Any, index: Any) -> None:
+    """Do nothing: the index of a prefetch may be out of range."""
+
+
+@cache
+def _jit(callee: Kernel | Callable[..., Any]) -> Any:
+    """Return the Numba dispatcher of a kernel or helper, in which other kernels are replaced by their dispatchers."""
+    function: Any = callee.function if isinstance(callee, Kernel) else callee
+    namespace = {"__name__": function.__module__}
+    copy = FunctionType(function.__code__, namespace, function.__name__, function.__defaults__, function.__closure__)
+    dispatcher = numba.njit(**OPTIONS)(copy)
+    for name in set(function.__code__.co_names) & set(function.__globals__):
+        value = function.__globals__[name]
+        if value is callee:
+            value = dispatcher
+        elif value is prefetch:
+            value = _jit(_skip_prefetch)
+        elif isinstance(value, Kernel) or value is flat:
+            value = _jit(value)
+        elif isinstance(value, Choice):
+            value = _overload_choice(value)
+        namespace[name] = value
+    return dispatcher
+
+
+@cache
+def _overload_choice(choice: Choice) -> Callable[..., Any]:
+    """Return a function that Numba resolves to the kernel for the class of its first argument."""
+
+    def stub(*arguments: Any) -> Any:
+        raise NotImplementedError(choice.name)
+
+    @overload(stub, jit_options={"boundscheck": True}, strict=False)
+    def resolve(first: Any, *others: Any) -> Callable[..., Any]:
+        target = _jit(choice.functions[first.instance_class])
+        return lambda first, *others: target(first, *others)
+
+    return stub
