@@ -65,7 +65,7 @@ def _overload_choice(choice: Choice) -> Callable[..., Any]:
     def stub(*arguments: Any) -> Any:
         raise NotImplementedError(choice.name)
 
-    @overload(stub, jit_options={"boundscheck": True}, strict=False)
+    @overload(stub, strict=False)
     def resolve(first: Any, *others: Any) -> Callable[..., Any]:
         target = _jit(choice.functions[first.instance_class])
         return lambda first, *others: target(first, *others)
