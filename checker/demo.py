@@ -46,7 +46,7 @@ Say = Callable[[str | Text], None]
 def demonstrate(folder: Path, say: Say, progress: ProgressLine) -> tuple[int, dict[str, Any]]:
     """Do all of it, writing a trace, a drawing and a page into `folder`; the exit code and everything found, as JSON.
 
-    The exit code is 0 when everything is as the algorithms claim, 1 when something is not, 153 without Java or TLC.
+    The exit code is 0 when everything is as the algorithms claim, and 1 otherwise. Without Java, TLC is skipped.
     """
     say("Causal order: if one message can have influenced another, whoever gets both gets them in that order.\n")
     say("1. Three published algorithms promise it: those of Raynal, Schiper and Toueg (rst), of Kshemkalyani and")
@@ -83,8 +83,8 @@ def demonstrate(folder: Path, say: Say, progress: ProgressLine) -> tuple[int, di
         with short_java():
             ours, theirs = compared(progress)
     except EnvironmentProblem as error:
-        say(f"TLC was not run: {error}")
-        return EnvironmentProblem.exit_code, found
+        say(f"Skipped the comparison with TLC: {error}")
+        return (0 if as_claimed else 1), found
     for line in comparison_lines(ours, theirs):
         say(line)
     table = compare(ours, theirs)

@@ -7,3 +7,12 @@ from pathlib import Path
 
 before_first_file: list[Callable[[Path], None]] = []
 """Functions to call once, with the file's path, before the first file of a user is run."""
+
+notice_handlers: list[Callable[[str], None]] = []
+"""Functions that show a notice to the user. Only the command line adds one, so the library stays silent."""
+
+
+def notify(notice: str) -> None:
+    """Pass a notice about the running work, such as a long compilation, to the command line."""
+    for handler in notice_handlers:
+        handler(notice)

@@ -20,6 +20,14 @@ def processors() -> int:
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
+def user_cache() -> Path | None:
+    """Return the path of precede's folder in the user's cache; None for a user without a home."""
+    try:
+        return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "precede"
+    except RuntimeError:
+        return None
+
+
 def can_fork() -> bool:
     """Whether this process can be copied safely now: the system has `fork`, and no other thread could hold a lock.
 

@@ -106,9 +106,9 @@ def test_without_java_tlc_is_one_line(capsys, without_java):
 
 
 def test_without_java_the_demo_does_the_rest_and_says_so(capsys, tmp_path, without_java):
-    assert run(["demo", "--into", str(tmp_path)]) == 153
+    assert run(["demo", "--into", str(tmp_path)]) == 0
     out = capsys.readouterr().out
-    assert out.count(" holds ") == 3 and "TLC was not run: no Java was found" in out
+    assert out.count(" holds ") == 3 and "Skipped the comparison with TLC: no Java was found" in out
     assert {path.name for path in tmp_path.iterdir()} == {"precede-demo.json", "precede-demo.svg", "precede-demo.html"}
 
 

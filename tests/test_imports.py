@@ -92,7 +92,7 @@ def test_only_the_kernel_builder_goes_past_the_interface_of_the_native_loader():
 
 def test_the_native_loader_imports_only_the_foundation():
     used = {other for name, other in imports() if name in LOADER} - LOADER
-    assert used <= {CHECKER + name for name in ("errors", "files", "portable", "clock")}
+    assert used <= {CHECKER + name for name in ("errors", "files", "portable", "clock", "hooks")}
 
 
 def test_only_the_native_loader_imports_numba_and_llvmlite():

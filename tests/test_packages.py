@@ -1,5 +1,6 @@
 """The wheel, the sdist and a git URL each install a precede that works away from the checkout."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -53,7 +54,7 @@ def built(tracked, tmp_path_factory):
     (source / "models/__pycache__/ks.pyc").touch()
     output(sys.executable, "-m", "build", cwd=source)
     (wheel,), (sdist,) = source.glob("dist/*.whl"), source.glob("dist/*.tar.gz")
-    return {"wheel": wheel, "sdist": sdist, "git": f"git+{source.as_uri()}"}
+    return {"wheel": wheel, "sdist": sdist, "git": f"git+{source.as_uri()}", "editable": f"--editable={source}"}
 
 
 def test_the_sdist_has_every_tracked_file(built, tracked):
@@ -65,20 +66,51 @@ def test_the_wheel_has_the_files_of_the_four_folders_and_no_others(built, tracke
     wanted = {name for name in tracked if name.startswith(("models/", "checker/", "proofs/", "tla/"))}
     with zipfile.ZipFile(built["wheel"]) as wheel:
         packed = {name.removeprefix("precede/") for name in wheel.namelist() if name.startswith("precede/")}
-    assert packed == wanted | {"__init__.py", "__main__.py"}
+    assert packed == wanted | {"__init__.py", "__main__.py", "py.typed"}
+
+
+def install(package, folder):
+    """Install into a new environment, and return it with an empty folder.
+
+    The environment borrows the dependencies of this one, which take minutes to install, but not its precede.
+    """
+    home, empty = folder / "environment", folder / "empty"
+    venv.create(home)
+    empty.mkdir()
+    output(sys.executable, "-m", "pip", "--python", home / "bin/python", "install", "--no-deps", package, cwd=empty)
+    Path(sysconfig.get_path("purelib", "venv", {"base": home}), "z.pth").write_text(
+        str(Path(numpy.__file__).parents[1])
+    )
+    return home, empty
+
+
+USER_FILE = """\
+from precede import StopReason, check, prove, read_trace
+result = check("ks", sends=3, engine="states", set={"K": 5})
+is_late: bool = result.stop_reason is StopReason.TIME_LIMIT and prove("bss").proved
+check("ks", sends="three")
+check("ks", engine="state")
+prove("bss", seed=3)
+code: str = result.exit_code
+read_trace("run.json").stepz
+from precede import chek
+"""
+
+
+@pytest.mark.parametrize("kind", ["wheel", "editable"])
+def test_mypy_finds_the_mistakes_in_a_users_file(kind, built, tmp_path):
+    home, empty = install(built[kind], tmp_path)
+    (empty / "mine.py").write_text(USER_FILE)
+    errors = output(sys.executable, "-m", "mypy", "--strict", "--python-executable", home / "bin/python", "mine.py",
+                    cwd=empty, code=1)  # fmt: skip
+    assert re.findall(r"^(\S+): error", errors, re.MULTILINE) == [f"mine.py:{line}" for line in range(4, 10)], errors
+    output(home / "bin/precede", "check", "ks", "--sends", "2", cwd=empty)
 
 
 @pytest.mark.parametrize("kind", ["wheel", "sdist", "git"])
 def test_the_main_commands_run_in_an_empty_folder(kind, built, tmp_path):
-    """The new environment borrows the dependencies of this one, which take minutes to install, but not its precede."""
-    home, empty = tmp_path / "environment", tmp_path / "empty"
-    venv.create(home)
-    empty.mkdir()
+    home, empty = install(built[kind], tmp_path)
     python = home / "bin/python"
-    output(sys.executable, "-m", "pip", "--python", python, "install", "--no-deps", built[kind], cwd=empty)
-    Path(sysconfig.get_path("purelib", "venv", {"base": home}), "z.pth").write_text(
-        str(Path(numpy.__file__).parents[1])
-    )
     assert output(python, "-c", "import precede.checker as c; print(c.__file__)", cwd=empty).startswith(str(home))
     for command, code in COMMANDS.items():
         output(home / "bin/precede", *command.split(), cwd=empty, code=code)

@@ -16,7 +16,7 @@ import click
 from click.exceptions import NoArgsIsHelpError
 
 from ..errors import USAGE, EnvironmentProblem, Interrupted, ModelError, PrecedeError, Stop, UnknownReading
-from ..hooks import before_first_file
+from ..hooks import before_first_file, notice_handlers
 from ..portable import signals
 from ..version import VERSION
 from .ablate import ablate
@@ -133,6 +133,7 @@ def main() -> None:
         if signal.getsignal(number) in (signal.SIG_DFL, signal.default_int_handler):
             signal.signal(number, _interrupt)
     before_first_file.append(go_on_in_child)
+    notice_handlers.append(_print_notice)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
@@ -142,6 +143,11 @@ def main() -> None:
     tell(code)
     gc.freeze()  # the last collection of the interpreter would go through all that was found
     sys.exit(code)
+
+
+def _print_notice(notice: str) -> None:
+    if sys.stderr is not None:
+        print(notice, file=sys.stderr, flush=True)
 
 
 def _interrupt(number: int, frame: FrameType | None) -> None:

@@ -11,7 +11,6 @@ from __future__ import annotations
 import hashlib
 import os
 import shutil
-import sys
 from collections.abc import Callable
 from contextlib import suppress
 from importlib.util import find_spec
@@ -22,6 +21,8 @@ import llvmlite
 import numpy as np
 
 from ..clock import pause_time_limit
+from ..hooks import notify
+from ..portable import user_cache
 from .native import Choice, Entry, Kept, Kernel, Kinds, flat, keep, load, prefetch, processor
 from .origins import name_of
 from .packaged import fits, packaged
@@ -78,9 +79,8 @@ def _takes(folder: Path) -> bool:
 def _folder() -> Path | None:
     """The cache folder: under NUMBA_CACHE_DIR, beside the sources or in the user's cache; None if none is writable."""
     own = os.environ.get("NUMBA_CACHE_DIR")
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    places = [Path(own)] if own else [Path(__file__).parent / "__pycache__", cache / "precede"]
-    return next((place for place in (p / f"kernels-{_digest()}" for p in places) if _takes(place)), None)
+    places = [Path(own)] if own else [Path(__file__).parent / "__pycache__", user_cache()]
+    return next((place for place in (p / f"kernels-{_digest()}" for p in places if p) if _takes(place)), None)
 
 
 def _forget_old(folder: Path) -> None:
@@ -162,7 +162,7 @@ def _compile_together(kernel: Kernel) -> None:
     from . import ahead
 
     kernels = ahead.needed_with(kernel, kept_code)
-    if len(kernels) > 1 and sys.stderr is not None:
+    if len(kernels) > 1:
         seconds = ahead.seconds_for(kernels)
-        print(COMPILING.format(len(kernels), seconds), file=sys.stderr, flush=True)
+        notify(COMPILING.format(len(kernels), seconds))
         ahead.compile_ahead(kernels)

@@ -13,6 +13,7 @@ from typing import Any
 
 from ..clock import paused_for, search_time
 from ..errors import Stop
+from ..hooks import notify
 from ..loading.user_code import running_call
 from ..portable import alarm_is_set, current_memory, set_alarm, signals
 from ..progress import Progress
@@ -114,7 +115,7 @@ class Watch:
         if self._has_alarm:
             set_alarm(GRACE)
         if sys.stderr is not None and sys.stderr.isatty():
-            sys.stderr.write("\nstopping after the call that is running; Ctrl-C again breaks it off\n")
+            notify("\nstopping after the call that is running; Ctrl-C again breaks it off")
 
     def _break_off(self, number: int, frame: FrameType | None) -> None:
         if self.finished:

@@ -36,13 +36,17 @@ _PLACES = {
 }
 
 
-def __getattr__(name: str) -> Any:
+def _load(name: str) -> Any:
     """A public name, loaded when it is first used: the command line does not wait for it."""
     if name not in _PLACES:
         raise AttributeError(f"module 'precede' has no attribute {name!r}")
     module, there = _PLACES[name]
     value = globals()[name] = getattr(import_module(f"precede.checker.{module}"), there)
     return value
+
+
+if not TYPE_CHECKING:  # a type checker would accept any name
+    __getattr__ = _load
 
 
 def __dir__() -> list[str]:

@@ -10,9 +10,10 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from hashlib import sha256
+from io import StringIO
 from itertools import count
 from pathlib import Path
-from threading import RLock
+from threading import RLock, get_ident
 from types import CodeType, FrameType, ModuleType
 from typing import Any, TypeVar
 
@@ -107,15 +108,33 @@ def execute(code: CodeType, labels: Labels, name: str, file: str | None, package
     return module
 
 
+class _ThreadStdout:
+    """Stands in for `sys.stdout`: it is standard error in the `thread` that runs user code, and `stream` in others."""
+
+    thread: int | None = None
+    stream: Any = None
+
+    def __getattr__(self, name: str) -> Any:
+        stream = sys.stderr if get_ident() == self.thread else self.stream
+        return getattr(StringIO() if stream is None else stream, name)
+
+
+_stdout = _ThreadStdout()
+"""The only instance. It is never freed, since `print` in another thread may still be using it."""
+
+
 class _Redirected:
-    """Redirects standard output to standard error. It is kept minimal, since it surrounds millions of calls."""
+    """Redirects this thread's standard output to standard error. It is minimal: it surrounds millions of calls."""
 
     def __enter__(self) -> None:
         one_thread.acquire()
-        self._before, sys.stdout = sys.stdout, sys.stderr
+        self._before, self._thread = sys.stdout, _stdout.thread
+        if self._thread is None and self._before is not _stdout:  # type: ignore[comparison-overlap]
+            _stdout.stream = self._before
+        _stdout.thread, sys.stdout = get_ident(), _stdout
 
     def __exit__(self, *raised: object) -> None:
-        sys.stdout = self._before
+        _stdout.thread, sys.stdout = self._thread, self._before
         one_thread.release()
 
 

@@ -21,6 +21,7 @@ from precede import checker, models, proofs, tla
 
 from ..errors import EnvironmentProblem, UsageError
 from ..files import probe, read_bytes
+from ..portable import user_cache
 from ..version import VERSION
 from .outcomes import Ran, as_text, ran_of
 from .tools import Task, Tools
@@ -114,7 +115,9 @@ def _digest_of_sources() -> str:
 
 def _secret() -> bytes:
     """The user's secret, which is made when it is first needed."""
-    folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "precede"
+    folder = user_cache()
+    if folder is None:
+        raise EnvironmentProblem("--keep needs a folder for its key: set HOME or XDG_CACHE_HOME")
     path = folder / "secret"
     try:
         folder.mkdir(parents=True, exist_ok=True)

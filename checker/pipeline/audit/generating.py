@@ -12,11 +12,11 @@ the early delivery). Sends have numbers as processes and texts "s.k" as ids; eac
 
 from __future__ import annotations
 
+import argparse
 import json
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import click
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
@@ -185,19 +185,22 @@ def write_log(path: Path, made: Traffic, execution: str | None = None, append: b
             file.write(json.dumps(found) + "\n")
 
 
-@click.command()
-@click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
-@click.option("--events", default=100_000, show_default=True, help="Of each execution, about.")
-@click.option("--executions", default=0, help="Named executions in the file; 0: one without a name.")
-@click.option("--processes", default=16, show_default=True)
-@click.option("--most-dests", default=3, show_default=True, help="Destinations of a message, at most.")
-@click.option("--violations", default=20, show_default=True, help="Planted in each execution.")
-@click.option("--seed", default=1, show_default=True)
-def main(file: Path, events: int, executions: int, processes: int, most_dests: int, violations: int, seed: int) -> None:
+def main() -> None:
     """Write a log whose violations are known, and what is planted to FILE.planted."""
-    for number in range(max(1, executions)):
-        made = traffic(events, processes, most_dests, violations, seed + number)
-        write_log(file, made, f"run {number}" if executions else None, append=number > 0)
+    parser = argparse.ArgumentParser(description=main.__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    parser.add_argument("file", type=Path, metavar="FILE")
+    parser.add_argument("--events", type=int, default=100_000, help="Of each execution, about.")
+    parser.add_argument("--executions", type=int, default=0, help="Named executions; 0: one without a name.")
+    parser.add_argument("--processes", type=int, default=16, help="Number of processes.")
+    parser.add_argument("--most-dests", type=int, default=3, help="Destinations of a message, at most.")
+    parser.add_argument("--violations", type=int, default=20, help="Planted in each execution.")
+    parser.add_argument("--seed", type=int, default=1, help="Seed of the first execution.")
+    args = parser.parse_args()
+    if args.file.is_dir():
+        parser.error(f"{args.file} is a folder; name a file")
+    for number in range(max(1, args.executions)):
+        made = traffic(args.events, args.processes, args.most_dests, args.violations, args.seed + number)
+        write_log(args.file, made, f"run {number}" if args.executions else None, append=number > 0)
 
 
 if __name__ == "__main__":
