@@ -69,12 +69,7 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
 @pytest.fixture(scope="module")
 def one_session() -> Iterator[None]:
     """Every job gets the same Spark session, which ends after the last one."""
-    with (
-        session.spark_session("manuals", "local[2]", 2 * 2**30, SETTINGS) as shared,
-        pytest.MonkeyPatch.context() as patch,
-    ):
-        patch.setattr(session, "_start", lambda job, master, settings: shared)
-        patch.setattr(session, "_end", lambda ended: None)
+    with session.spark_session("manuals", "local[2]", 2 * 2**30, SETTINGS):
         yield
 
 

@@ -1,20 +1,26 @@
-"""One Spark session for every job: its settings, and its end with everything that it started."""
+"""The Spark session of a job. precede stops a session that it started, and leaves any other as it found it.
+
+A process has at most one SparkContext. Jobs that run at the same time share it, each with its own SQL settings and
+views, and the last of them cleans up.
+"""
 
 from __future__ import annotations
 
 import logging
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
 import tempfile
 import threading
+import uuid
 import warnings
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ..errors import EnvironmentProblem, UsageError
 from ..tlc.tools import find_java
@@ -22,6 +28,7 @@ from .places import Place
 from .workers import python_of_workers
 
 if TYPE_CHECKING:
+    from pyspark import SparkContext
     from pyspark.sql import SparkSession
 
 LOCAL = "local[*]"
@@ -47,6 +54,16 @@ appender.stderr.layout.type = PatternLayout
 appender.stderr.layout.pattern = %p %c{1}: %m%n
 """
 """Log4j's own properties format: only errors."""
+SQL_SETTINGS = {"spark.sql.session.timeZone": "UTC", "spark.sql.execution.arrow.pyspark.enabled": "true", **READING_ALL}
+DRIVER_PYTHON = "PYSPARK_DRIVER_PYTHON"
+"""The variable from which Spark's start script takes the Python that has PySpark."""
+NO_CONNECT = "precede needs a SparkContext, which Spark Connect does not offer"
+
+_lock = threading.Lock()
+_jobs: list[str] = []
+"""The names of the jobs that use Spark now."""
+_cleanup = ExitStack()
+"""The actions that undo all changes to the process, run when the last job ends."""
 
 
 def uri_of(path: Place) -> str:
@@ -60,9 +77,9 @@ def uri_of(path: Place) -> str:
     return f"file://{text}" if isinstance(path, Path) else str(path)
 
 
-def check_options(master: str, memory: int) -> None:
+def check_options(master: str | None, memory: int) -> None:
     """Raise UsageError for a master that Spark does not know, or for too few bytes of memory."""
-    if not MASTERS.fullmatch(master):
+    if master is not None and not MASTERS.fullmatch(master):
         raise UsageError(
             f"--master {master}: write local[N], local[*], local-cluster[N,CORES,MIB], spark://HOST:PORT, "
             "k8s://URL or yarn"
@@ -71,34 +88,153 @@ def check_options(master: str, memory: int) -> None:
         raise UsageError("--memory: Spark needs 512M at least")
 
 
+def check_session(spark: Any) -> None:
+    """Raise UsageError unless `spark` is a running classic SparkSession. Connects to nothing."""
+    from pyspark.sql import SparkSession
+
+    if any(cls.__module__.startswith("pyspark.sql.connect") for cls in type(spark).__mro__):
+        raise UsageError(f"spark: {NO_CONNECT}; pass a classic session")
+    if not isinstance(spark, SparkSession):
+        raise UsageError(f"spark: give a pyspark.sql.SparkSession, not a {type(spark).__name__}")
+    if spark.sparkContext._jsc is None:
+        raise UsageError("spark: this session has been stopped")
+
+
+def resolve_master(master: str | None) -> str:
+    """Return the master of a job, without starting Spark.
+
+    It is the first of: `master`, the master of the running session, of spark-submit, of PYSPARK_SUBMIT_ARGS, local[*].
+    """
+    if master is not None:
+        return master
+    if context := _running_context():
+        return str(context.master)
+    if "PYSPARK_GATEWAY_PORT" in os.environ and not _connect_variable():
+        return _submitted_settings().get("spark.master", LOCAL)
+    with suppress(ValueError):  # unbalanced quotes, which the start of Spark reports
+        arguments = " ".join(shlex.split(os.environ.get("PYSPARK_SUBMIT_ARGS", "")))
+        if found := re.search(r"(?:--master[ =]|\bspark\.master=)(\S+)", arguments):
+            return found[1]
+    return LOCAL
+
+
 @contextmanager
 def spark_session(
-    job: str, master: str = LOCAL, memory: int = 4 * 2**30, settings: dict[str, str] | None = None
+    job: str,
+    master: str | None = None,
+    memory: int = 4 * 2**30,
+    settings: dict[str, str] | None = None,
+    spark: SparkSession | None = None,
 ) -> Iterator[SparkSession]:
-    """A session for one job, which ends with its Java process and its temporary files.
+    """Provide a session for one job: on the context of `spark`, else on the running context, else on a new one.
 
-    `memory` is the heap, in bytes, of the driver (which is the executor with a local master) and of each executor;
-    `settings` are Spark's own, and win. Raises UsageError for a master that Spark does not know, EnvironmentProblem
-    where Java or pyspark do not start.
+    A new context ends with its Java process and its temporary files. `memory` is its heap, in bytes, of the driver
+    (which is the executor with a local master) and of each executor; `settings` are Spark's own, and win. On an
+    existing context only the SQL settings apply, and only to this job. Raises UsageError for a master that Spark does
+    not know, EnvironmentProblem for Spark Connect and where Java or pyspark do not start.
     """
+    from pyspark.sql import SparkSession
+
     check_options(master, memory)
-    find_java()
-    on_interrupt = signal.getsignal(signal.SIGINT)
-    with tempfile.TemporaryDirectory(prefix="precede-spark-") as scratch:
-        quiet = Path(scratch) / "log4j2.properties"
-        quiet.write_text(QUIET, encoding="utf-8")
-        session = _start(job, master, _settings(job, master, memory, Path(scratch), quiet) | (settings or {}))
-        try:
-            context = session.sparkContext
-            context.pythonExec = python_of_workers(master, context.getConf().get("spark.pyspark.python"))
-            yield session
-        finally:
-            _end(session)
-            if on_interrupt is not None and threading.current_thread() is threading.main_thread():
-                signal.signal(signal.SIGINT, on_interrupt)  # pyspark's own handler asks the session, which is gone
+    if variable := _connect_variable():
+        raise EnvironmentProblem(f"{variable} is set, but {NO_CONNECT}: unset it, and name a cluster with --master")
+    with ExitStack() as stack:
+        with _lock:
+            _jobs.append(job)
+            is_first = len(_jobs) == 1
+            stack.callback(_leave, job)
+            if is_first:
+                _silence_loggers()
+            running = _running_context()
+            host = spark or (SparkSession(running) if running else _start(job, master, memory, settings or {}))
+            context = host.sparkContext
+            if is_first:
+                _cleanup.callback(setattr, SparkSession, "_activeSession", SparkSession._activeSession)
+                _cleanup.callback(setattr, context, "pythonExec", context.pythonExec)
+                context.pythonExec = python_of_workers(context.master, context.getConf().get("spark.pyspark.python"))
+        if running and master not in (None, context.master):
+            warnings.warn(f"--master {master} is ignored: this process runs Spark on {context.master}", stacklevel=1)
+        yield stack.enter_context(_isolated(host, SQL_SETTINGS | (settings or {}))) if running else host
 
 
-def _settings(job: str, master: str, memory: int, scratch: Path, quiet: Path) -> dict[str, str]:
+class JobTag:
+    """Marks the Spark jobs of one thread, so that they can be cancelled without the other jobs of the context."""
+
+    def __init__(self, context: SparkContext) -> None:
+        self.context, self.name = context, f"precede-{uuid.uuid4().hex}"
+
+    def attach(self) -> None:
+        """Mark all jobs that the calling thread starts from now on."""
+        self.context.addJobTag(self.name)
+
+    def cancel(self) -> None:
+        """Cancel the marked jobs that are running. Does nothing if the Java process is gone."""
+        with suppress(Exception):
+            self.context.cancelJobsWithTag(self.name)
+
+
+def _leave(job: str) -> None:
+    with _lock:
+        _jobs.remove(job)
+        if not _jobs:
+            _cleanup.close()
+
+
+def _running_context() -> SparkContext | None:
+    """Return the SparkContext of this process, if it has one. Does not import PySpark."""
+    context_class = getattr(sys.modules.get("pyspark"), "SparkContext", None)
+    return getattr(context_class, "_active_spark_context", None)
+
+
+def _connect_variable() -> str | None:
+    """Return the name of the environment variable that makes PySpark use Spark Connect, if there is one."""
+    if _running_context() is None:
+        if "SPARK_REMOTE" in os.environ:
+            return "SPARK_REMOTE"
+        if os.environ.get("SPARK_API_MODE", "").lower() == "connect":
+            return "SPARK_API_MODE"
+    return "SPARK_CONNECT_MODE_ENABLED" if "SPARK_CONNECT_MODE_ENABLED" in os.environ else None
+
+
+def _submitted_settings() -> dict[str, str]:
+    """Return the settings of a Java process that is there already, such as that of spark-submit."""
+    from pyspark import SparkConf, SparkContext
+
+    SparkContext._ensure_initialized()
+    return dict(SparkConf().getAll())
+
+
+@contextmanager
+def _isolated(host: SparkSession, settings: dict[str, str]) -> Iterator[SparkSession]:
+    """Provide a session that shares the context of `host`, but has its own views and SQL settings."""
+    java_class: Any = host._get_j_spark_session_class(host._jvm)  # type: ignore[arg-type]
+    active = java_class.getActiveSession()  # of this thread; `createDataFrame` replaces it
+    session = host.newSession()
+    for name, value in settings.items():
+        if session.conf.isModifiable(name):
+            session.conf.set(name, value)
+    try:
+        yield session
+    finally:
+        with suppress(Exception):  # the Java process may be gone
+            java_class.setActiveSession(active.get()) if active.isDefined() else java_class.clearActiveSession()
+
+
+def _silence_loggers() -> None:
+    """Until the last job ends, drop the log records of failures that PySpark and Py4J also raise."""
+    from pyspark.logger import PySparkLogger
+
+    for logger, keep in (
+        (PySparkLogger.getLogger("SQLQueryContextLogger"), lambda record: False),
+        (logging.getLogger(), lambda record: "py4j" not in Path(record.pathname).parts),
+    ):
+        logger.addFilter(keep)
+        _cleanup.callback(logger.removeFilter, keep)
+
+
+def _settings(job: str, master: str, memory: int, scratch: Path) -> dict[str, str]:
+    quiet = scratch / "log4j2.properties"
+    quiet.write_text(QUIET, encoding="utf-8")
     megabytes = f"{memory // 2**20}m"
     java = f"-Dlog4j2.configurationFile={quiet.as_uri()} -Djava.io.tmpdir={scratch}"
     if job in IN_PYTHON and IN_ONE_PROCESS.fullmatch(master):
@@ -106,13 +242,10 @@ def _settings(job: str, master: str, memory: int, scratch: Path, quiet: Path) ->
     chosen = {
         "spark.ui.enabled": "false",
         "spark.ui.showConsoleProgress": "false",
-        "spark.sql.session.timeZone": "UTC",
-        "spark.sql.execution.arrow.pyspark.enabled": "true",
         "spark.sql.warehouse.dir": f"file://{scratch / 'warehouse'}",
         "spark.driver.extraJavaOptions": java,
         "spark.driver.memory": megabytes,
         "spark.executor.memory": megabytes,
-        **READING_ALL,
     }
     if master.startswith("local") or LOOPBACK.fullmatch(master):
         chosen |= {"spark.driver.host": "127.0.0.1", "spark.driver.bindAddress": "127.0.0.1"}
@@ -122,76 +255,80 @@ def _settings(job: str, master: str, memory: int, scratch: Path, quiet: Path) ->
             "spark.executor.extraJavaOptions": java,
         }
     if master.startswith("local-cluster"):  # its workers have just the memory that the master's name says
-        chosen["spark.executor.memory"] = f"{master.rstrip(']').rsplit(',', 1)[1]}m"
+        chosen["spark.executor.memory"] = f"{master.rstrip(']').rsplit(',', 1)[1].strip()}m"
     return chosen
 
 
-def _start(job: str, master: str, settings: dict[str, str]) -> SparkSession:
+def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) -> SparkSession:
+    """Start a session that ends with the last job. The settings of spark-submit win over precede's defaults."""
     from py4j.protocol import Py4JError  # type: ignore[import-untyped]
+    from pyspark import SparkContext
     from pyspark.errors import PySparkException
     from pyspark.sql import SparkSession
 
-    logging.getLogger("SQLQueryContextLogger").setLevel(logging.CRITICAL)  # what it says is raised as well
-    logging.getLogger().addFilter(_not_of_py4j)
-    os.environ["PYSPARK_DRIVER_PYTHON"] = sys.executable
-    builder = SparkSession.builder.master(master).appName(f"precede {job}")
-    for name, value in settings.items():
-        builder = builder.config(name, value)
-    with tempfile.TemporaryFile() as said:
+    has_java = SparkContext._gateway is not None or "PYSPARK_GATEWAY_PORT" in os.environ
+    submitted = _submitted_settings() if has_java else {}
+    master = master or submitted.get("spark.master") or resolve_master(None)
+    scratch = Path(_cleanup.enter_context(tempfile.TemporaryDirectory(prefix="precede-spark-")))
+    chosen = {"spark.app.name": f"precede {job}"} | _settings(job, master, memory, scratch) | submitted
+    chosen |= SQL_SETTINGS | settings | {"spark.master": master}
+    on_interrupt = signal.getsignal(signal.SIGINT)
+    with tempfile.TemporaryFile() as errors:
         try:
-            with _stderr_into(said.fileno()):
-                return builder.getOrCreate()
-        except (PySparkException, Py4JError, RuntimeError, OSError) as error:
-            said.seek(0)
-            told = said.read().decode(errors="replace").splitlines()
+            if not has_java:
+                _launch_java(chosen, errors.fileno())
+            session = SparkSession.builder.config(map=dict(chosen)).getOrCreate()
+        except (PySparkException, Py4JError, RuntimeError, OSError, ValueError) as error:
+            errors.seek(0)
+            told = errors.read().decode(errors="replace").splitlines()
             lines = [line for line in told if re.search(r"ERROR|Error|Exception", line)]
             why = (lines or str(error).splitlines() or [type(error).__name__])[0]
             raise EnvironmentProblem(f"Spark does not start with --master {master}: {why[:300]}") from None
+        finally:
+            if on_interrupt is not None and threading.current_thread() is threading.main_thread():
+                signal.signal(signal.SIGINT, on_interrupt)  # PySpark installs a handler that outlives its session
+    _cleanup.callback(_stop_session, session)
+    return session
 
 
-def _not_of_py4j(record: logging.LogRecord) -> bool:
-    """The connection to the Java process logs each failure, which it also raises."""
-    return "py4j" not in Path(record.pathname).parts
-
-
-@contextmanager
-def _stderr_into(file: int) -> Iterator[None]:
-    """Let what is started here, the Java process above all, write its errors into a file.
+def _launch_java(settings: dict[str, str], errors: int) -> None:
+    """Start Spark's Java process with the file descriptor `errors` as its standard error.
 
     Spark prints remarks when it starts, and later the stack traces of failures that it also reports to its caller.
     """
-    sys.stderr.flush()
-    kept = os.dup(2)
-    os.dup2(file, 2)
+    from pyspark import SparkConf, SparkContext
+    from pyspark.java_gateway import launch_gateway
+
+    find_java()
+    before = os.environ.get(DRIVER_PYTHON)
+    os.environ[DRIVER_PYTHON] = sys.executable
     try:
-        yield
+        gateway = launch_gateway(SparkConf().setAll(list(settings.items())), {"stderr": errors})  # type: ignore
     finally:
-        os.dup2(kept, 2)
-        os.close(kept)
+        del os.environ[DRIVER_PYTHON]
+        os.environ.update({} if before is None else {DRIVER_PYTHON: before})
+    _cleanup.callback(_stop_java, gateway)
+    SparkContext._ensure_initialized(gateway=gateway)
 
 
-def _end(session: SparkSession) -> None:
-    """Stop Spark and wait for its Java process: a later session may have other settings, and none is left behind."""
+def _stop_session(session: SparkSession) -> None:
+    with suppress(Exception), warnings.catch_warnings(action="ignore"):
+        session.stop()  # the Java process may be gone, killed by hand or by a signal to all of us
+
+
+def _stop_java(gateway: Any) -> None:
+    """End the Java process and wait for it: a later session may have other settings, and none is left behind."""
     from pyspark import SparkContext
     from pyspark.sql import SparkSession
 
-    gateway = session.sparkContext._gateway
-    process: subprocess.Popen[bytes] | None = getattr(gateway, "proc", None)
-    with suppress(Exception), warnings.catch_warnings(action="ignore"):
-        session.stop()  # the Java process may be gone, killed by hand or by a signal to all of us
-    if gateway is not None:
-        with suppress(Exception):
-            gateway.shutdown()
-    if process is not None:
-        with suppress(OSError):
-            if process.stdin is not None:
-                process.stdin.close()
-        try:
-            process.wait(timeout=20)
-        except subprocess.TimeoutExpired:
-            process.kill()
-            process.wait()
-    SparkSession._instantiatedSession = None
-    SparkContext._active_spark_context = None
-    SparkContext._gateway = None
-    SparkContext._jvm = None
+    with suppress(Exception):
+        gateway.shutdown()
+    with suppress(OSError):
+        gateway.proc.stdin.close()
+    try:
+        gateway.proc.wait(timeout=20)
+    except subprocess.TimeoutExpired:
+        gateway.proc.kill()
+        gateway.proc.wait()
+    SparkSession._instantiatedSession = SparkSession._activeSession = None
+    SparkContext._active_spark_context = SparkContext._gateway = SparkContext._jvm = None

@@ -2,14 +2,13 @@
 
 import shutil
 import sys
-from contextlib import nullcontext
 from pathlib import Path
 
 import pyarrow as pa
 import pytest
 from pyarrow import parquet
 
-from precede.checker.pipeline.audit import on_spark, running, splits
+from precede.checker.pipeline.audit import running, splits
 from precede.checker.pipeline.audit.report import document_of
 from precede.checker.pipeline.audit.sources import Reading, find_logs, read_log
 
@@ -36,7 +35,6 @@ def audit(*paths, **options):
 
 
 def test_spark_gives_the_local_answer_for_any_file_name_and_nanosecond_times(spark, tmp_path, monkeypatch):
-    monkeypatch.setattr(on_spark, "spark_session", lambda *_: nullcontext(spark))
     monkeypatch.chdir(tmp_path)
     Path("_k=v").mkdir()
     copies = [Path(shutil.copy(log, name.format(f"x{log.suffix}"))) for log in (BAD, PANDAS) for name in NAMES]

@@ -50,10 +50,11 @@ def audited_by_spark(
     survey: Survey,
     wanted: Wanted,
     done: set[str],
-    master: str,
+    master: str | None,
     memory: int,
     scratch: Place | None,
     progress: Callable[[str], None],
+    host: SparkSession | None = None,
 ) -> Iterator[list[dict[str, Any]]]:
     """Batches of rows of PARTS, for the executions that are not done yet. What Spark has read lies, meanwhile, in a
     folder within `scratch` (None: a temporary one), which a cluster's workers must share. Raises EnvironmentProblem,
@@ -65,7 +66,7 @@ def audited_by_spark(
     with tempfile.TemporaryDirectory(prefix="precede-") as temporary:
         folder = (scratch or Path(temporary)).absolute() / f"{READING}{uuid.uuid4().hex}"
         try:
-            with spark_session("audit", master, memory, SETTINGS) as spark, warning_without_workers(spark.sparkContext):
+            with spark_session("audit", master, memory, SETTINGS, host) as spark, warning_without_workers(spark.sparkContext):
                 try:
                     yield from _audited(spark, survey, wanted, done, folder, progress)
                 except (PySparkException, Py4JError) as error:

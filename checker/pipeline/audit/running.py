@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import pyarrow as pa
@@ -14,7 +14,7 @@ import pyarrow.compute as pc
 
 from ...loading.digest import digest_of
 from ..places import Place
-from ..session import LOCAL, check_options
+from ..session import check_options, resolve_master
 from .accounts import COLUMNS, ONE_PROCESS, Survey
 from .auditing import LONG, Audited, Wanted, audit
 from .conformance import FOLLOWS, UNDECIDED, Algorithm, loaded
@@ -25,6 +25,9 @@ from .report import at, document_of
 from .sources import Log, Reading, find_logs, read_all
 from .store import Store
 from .tables import PASSED, short
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
 
 SPARK_FROM = 2**30
 """Bytes of logs from which on Spark reads and distributes, even where no master is named."""
@@ -54,6 +57,8 @@ class Request:
     algorithm: Algorithm | None = None
     runs: int = 0
     """How many runs around violations the answer should have, for a page."""
+    spark: SparkSession | None = None
+    """A session of the caller, which is used in place of `master`."""
 
 
 VERDICTS = ("synchronous", "causal", "fifo", "none", "incomplete")
@@ -67,9 +72,9 @@ def run(request: Request, progress: Callable[[str], None]) -> Audited:
         loaded(request.algorithm)
     logs = find_logs(request.paths, request.reading)
     size = sum(log.path.stat().st_size for log in logs)
-    master = request.master or (LOCAL if size > SPARK_FROM else None)
-    if master:
-        check_options(master, request.memory)
+    uses_spark = bool(request.master or request.spark) or size > SPARK_FROM
+    if uses_spark:
+        check_options(request.master, request.memory)
     store = Store(request.out, identity(request, logs)) if request.out else None
     done = store.done() if store else set()
     diagrams = max(request.diagrams if store else 0, request.runs)
@@ -83,13 +88,13 @@ def run(request: Request, progress: Callable[[str], None]) -> Audited:
         algorithm=request.algorithm,
     )
     survey = Survey(logs, request.reading)
-    if master:
+    if uses_spark:
         from .on_spark import audited_by_spark
 
-        batches = audited_by_spark(survey, wanted, done, master, request.memory, request.out, progress)
+        batches = audited_by_spark(survey, wanted, done, request.master, request.memory, request.out, progress, request.spark)
     else:
         batches = _audited_here(survey, wanted, done, progress)
-    engine = f"Spark on {master}" if master else "one process"
+    engine = f"Spark on {resolve_master(request.master)}" if uses_spark else "one process"
     answer = Audited([], dict.fromkeys(VERDICTS, 0), 0, 0, 0, len(done), engine, request.reading.notes)
     if store:
         for rows in batches:

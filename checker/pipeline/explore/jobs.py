@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import signal
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -12,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from ...engine.limits import Watch
 from ...errors import EnvironmentProblem
 from ...portable import set_alarm
+from ..session import JobTag
 from ..workers import PATIENCE, has_no_worker, in_one_line, waiting_text
 from .shuffle import Expansion, Share
 
@@ -51,14 +51,10 @@ class Jobs:
 
     @property
     def session(self) -> SparkSession:
-        """The session, started on first use. The signal handlers that Spark replaces are restored."""
+        """The session, started on first use."""
         if self._session is None:
-            before = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
             with limit_only_asks():
                 self._session = self._start()
-            for number, handler in before.items():
-                if threading.current_thread() is threading.main_thread():
-                    signal.signal(number, handler)
         return self._session
 
     def broadcast(self, value: Any) -> Any:
@@ -99,15 +95,17 @@ class Jobs:
         over, stopped = threading.Event(), list[bool]()
         found: list[list[Any]] = []
         failed: list[BaseException] = []
+        tag = JobTag(self.session.sparkContext)
 
         def work() -> None:
             try:
+                tag.attach()
                 found.append(action())
             except BaseException as error:
                 failed.append(error)
 
         job = threading.Thread(target=work, daemon=True)
-        ticker = threading.Thread(target=self._tick, args=(over, stopped), daemon=True)
+        ticker = threading.Thread(target=self._tick, args=(over, stopped, tag), daemon=True)
         with limit_only_asks():
             job.start()
             ticker.start()
@@ -115,8 +113,7 @@ class Jobs:
                 while job.is_alive():
                     job.join(TICK)
             except BaseException:
-                with suppress(Exception):
-                    self.session.sparkContext.cancelAllJobs()
+                tag.cancel()
                 raise
             finally:
                 over.set()
@@ -129,7 +126,7 @@ class Jobs:
             raise EnvironmentProblem(in_one_line(failed[0])) from None
         raise failed[0]
 
-    def _tick(self, over: threading.Event, stopped: list[bool]) -> None:
+    def _tick(self, over: threading.Event, stopped: list[bool], tag: JobTag) -> None:
         context = self.session.sparkContext
         alone = 0.0
         while not over.wait(TICK):
@@ -137,7 +134,7 @@ class Jobs:
                 alone = alone + TICK if has_no_worker(context) else 0.0
                 if self.watch.interrupted():
                     stopped.append(True)
-                    context.cancelAllJobs()
+                    tag.cancel()
                 elif alone >= PATIENCE:
                     if self.on_waiting is not None:
                         self.on_waiting(waiting_text(context))

@@ -28,7 +28,7 @@ from ...result import PropertyResult, Result
 from ...scenario import Scenario
 from ...trace.values import encode
 from ..places import Place
-from ..session import IN_ONE_PROCESS, LOCAL, check_options, spark_session
+from ..session import IN_ONE_PROCESS, check_options, resolve_master, spark_session
 from .findings import read_states
 from .folder import Folder
 from .jobs import SETTINGS, Jobs
@@ -75,7 +75,7 @@ def explore_on_spark(
     properties: tuple[str | UserProperty, ...],
     out: Place,
     *,
-    master: str = LOCAL,
+    master: str | None = None,
     memory: int = 2 * 2**30,
     limits: Limits | None = None,
     scenario: Scenario | None = None,
@@ -110,7 +110,7 @@ def explore_on_spark(
                 lost = (LOST.format(out, len(marks)),) if len(marks) < written else ()
                 run = SparkSearch(space, decoder, UserJudge(decoder, judged), watch, wanted, folder, bits, few)
                 run.tell = on_progress
-                run.writes_small_levels = start is None and IN_ONE_PROCESS.fullmatch(master) is not None
+                run.writes_small_levels = start is None and bool(IN_ONE_PROCESS.fullmatch(resolve_master(master)))
                 begin = start or (lambda: spark_session("explore", master, memory, SETTINGS))
                 jobs = Jobs(lambda: opened.enter_context(begin()), watch, run.tick, on_waiting)
                 run.judge_initial_state()

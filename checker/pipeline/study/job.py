@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ...errors import EnvironmentProblem
 from ...version import TOOL
 from ..places import SHARED, Place, remove
-from ..session import LOCAL, spark_session
+from ..session import JobTag, spark_session
 from ..workers import check_version, in_one_line, warning_without_workers
 from .points import Point, point_of, run_point
 from .tables import finished, folder, write_point
@@ -31,7 +31,7 @@ Report = Callable[[int, int, float], None]
 def run_points(
     points: Sequence[Point],
     out: Place,
-    master: str = LOCAL,
+    master: str | None = None,
     memory: int = 2 * 2**30,
     report: Report = lambda finished, points, seconds: None,
     session: SparkSession | None = None,
@@ -52,11 +52,8 @@ def run_points(
     missing = sorted((p for p in points if p.key not in there), key=lambda p: (groups.index(p.group), -p.weight, p.key))
     if not missing:
         return 0
-    if session is not None:
-        _run(session, missing, out, len(points), report)
-    else:
-        with spark_session("study", master, memory) as own:
-            _run(own, missing, out, len(points), report)
+    with spark_session("study", master, memory, None, session) as running:
+        _run(running, missing, out, len(points), report)
     return len(missing)
 
 
@@ -68,9 +65,11 @@ def _run(session: SparkSession, missing: Sequence[Point], out: Place, total: int
     context = session.sparkContext
     work = partial(run_and_keep, out=out.absolute(), tool=TOOL)
     failure: list[BaseException] = []
+    tag = JobTag(context)
 
     def collect() -> None:
         try:
+            tag.attach()
             with warning_without_workers(context):
                 context.parallelize(tasks, len(tasks)).map(work).collect()
         except BaseException as error:
@@ -84,7 +83,7 @@ def _run(session: SparkSession, missing: Sequence[Point], out: Place, total: int
             job.join(POLL_SECONDS)
             report(before + len(finished(out) & wanted), total, time.monotonic() - begun)
     except BaseException:
-        session.sparkContext.cancelAllJobs()
+        tag.cancel()
         raise
     if failure:
         why = in_one_line(failure[0]).removeprefix("Spark: ")
