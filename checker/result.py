@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -306,3 +308,23 @@ class Result:
             sending=self.sending and self.sending._asdict(),
             warnings=self.warnings,
         )
+
+
+class JobResult(ABC):
+    """The base of the results of `tlc`, `audit`, `simulate` and `query`. As a string it is the command's output."""
+
+    @abstractmethod
+    def lines(self) -> Iterable[object]:
+        """Return the text for people, as strings or rich text."""
+
+    @abstractmethod
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned document of `--json`."""
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the command."""
+        return HOLDS
+
+    def __repr__(self) -> str:
+        return "\n".join(map(str, self.lines()))

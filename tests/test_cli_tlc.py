@@ -2,11 +2,11 @@
 
 import json
 import shutil
-from importlib import import_module
 from pathlib import Path
 
 import pytest
 
+from precede.checker.analyses.cross_check.result import CrossCheck
 from precede.checker.cli import run
 
 needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
@@ -80,7 +80,7 @@ def test_temporal_formulas_are_judged_with_what_they_are_about(capsys, tmp_path)
 
 @needs_java
 def test_a_counterexample_that_the_python_model_does_not_have_is_a_disagreement(capsys, monkeypatch):
-    monkeypatch.setattr(import_module("precede.checker.cli.tlc"), "executed", lambda question, theirs: (None, "gone"))
+    monkeypatch.setattr(CrossCheck, "replay", (None, "gone"))
     assert run(["tlc", "rst", "--sends", "2", "--simulate", "200", "--reading", "RST-1c"]) == 1
     assert "takes the same steps, and CausalOrder is not violated there" in capsys.readouterr().out
 

@@ -25,6 +25,7 @@ from .joint_run import SIDES, Both, Parted, SideBySide, part
 ON_COPIES = ("facts", "units", "bytes")
 STORED = "state facts"
 DELIVERIES = "deliveries"
+CHANNELS_BY_STRENGTH = ("unordered", "fifo-arrival", "fifo", "fifo-delivery", "rendezvous")
 
 
 @dataclass(frozen=True)
@@ -108,6 +109,20 @@ def compare(
     recorder = Recorder(calls)
     result = examine(Question(calls, bounds, recorder.properties(), search=BY_STATES, limits=limits), on_progress)
     return recorder.comparison(result)
+
+
+def common_load(*models: LoadedModel) -> str:
+    """Return the widest destinations that all are made for. Raises UsageError where there are none."""
+    made_for = {loaded.model.load: loaded.name for loaded in models}
+    if {"unicast", "broadcast"} <= set(made_for):
+        apart = " and ".join(f"{made_for[load]} is made for {load}" for load in ("unicast", "broadcast"))
+        raise UsageError(f"{apart}: choose --dests")
+    return min(made_for, key=lambda load: load == "multicast")
+
+
+def common_channel(*models: LoadedModel) -> str:
+    """Return the weakest channels that all are made for."""
+    return max((loaded.model.channel for loaded in models), key=CHANNELS_BY_STRENGTH.index)
 
 
 def joint_calls(a: LoadedModel, b: LoadedModel, bounds: Bounds) -> ModelCalls:

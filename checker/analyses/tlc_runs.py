@@ -8,7 +8,7 @@ from typing import Any
 
 from ..calls import ModelCalls
 from ..engine import Limits
-from ..errors import DISAGREE, HOLDS, INCOMPLETE
+from ..errors import DISAGREE, HOLDS, INCOMPLETE, UsageError
 from ..exploration import examine
 from ..formats import RUNS
 from ..properties import select_properties
@@ -55,6 +55,15 @@ class Outcome:
             "differences": list(self.differences),
             "tlc": self.tlc.version,
         }
+
+
+def select_runs(runs: Sequence[ListedRun], wanted: Sequence[str]) -> list[ListedRun]:
+    """Return the runs whose name, model or size is wanted; all if none is. Raises UsageError for an unknown word."""
+    words, labels = [word.lower() for word in wanted], [{run.name.lower(), run.model, run.size} for run in runs]
+    for word in words:
+        if not any(word in names for names in labels):
+            raise UsageError(f"{word} is no run of the manifest, and no model or size of one: see tla/manifest.toml")
+    return [run for run, names in zip(runs, labels, strict=True) if not words or names & set(words)]
 
 
 def carry_out(run: ListedRun, time_limit: float | None = None, on_progress: OnProgress | None = None) -> Outcome:

@@ -94,6 +94,14 @@ class Checked(str):
         """Return the result for a report. A report that wraps the engine's own result has it as `result`."""
         return cls.of(report.lines(), getattr(report, "result", report), report.as_json(), report.trace)
 
+    def lines(self) -> list[str]:
+        """Return the lines of the text."""
+        return self.splitlines()
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        return self.json
+
     @property
     def holds(self) -> bool:
         """Whether the whole bound was explored, there was something to check, and nothing is violated."""

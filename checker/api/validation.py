@@ -24,11 +24,15 @@ class Integer(NamedTuple):
     most: float = inf
 
 
+class Number:
+    """Any real number."""
+
+
 class Duration:
     """A positive, finite number of seconds."""
 
 
-Rule = Integer | Duration | tuple[str, ...]
+Rule = Integer | Number | Duration | tuple[str, ...]
 """The values that a field accepts; a tuple of strings lists them."""
 
 
@@ -52,6 +56,9 @@ def validate(options: Any, rules: Mapping[str, Rule]) -> None:
             if not rule.least <= int(value) <= rule.most:
                 allowed = f"at least {rule.least}" if rule.most == inf else f"{rule.least} to {rule.most}"
                 raise UsageError(f"{flag_of(name)} {value}: give {allowed}")
+        elif isinstance(rule, Number):
+            if not isinstance(value, Real):
+                raise UsageError(f"{name}={value!r}: give a number")
         elif isinstance(rule, Duration):
             if not (isinstance(value, Real) and 0 < float(value) < inf):
                 raise UsageError(f"{name}={value!r}: give a positive number of seconds")

@@ -22,7 +22,8 @@ def report(result: Report, trace_target: str | None, json_target: str | None) ->
             out.print(f"\nno counterexample or other run to record, so nothing was written to {trace_target}")
 
     with ExitStack() as remaining:  # runs the callbacks in reverse order
-        remaining.callback(lambda: write_json(json_target, result.as_json()))
+        if json_target is not None:
+            remaining.callback(lambda: write_json(json_target, result.as_json()))
         if trace_target is not None:
             remaining.callback(write_trace)
         for line in result.lines():

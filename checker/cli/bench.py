@@ -10,7 +10,6 @@ import click
 from ..bounds import DESTS, Bounds
 from ..errors import EnvironmentProblem, UsageError
 from . import completion
-from .compare import common_channel, common_load
 from .growth import growth
 from .modes import hand_over, only_in
 from .options import STDOUT, json_option, probe_targets, write_json
@@ -64,6 +63,7 @@ def bench(
     probe_targets(json_target)
     from ..analyses import spin
     from ..analyses.benchmark import measure_precede, measure_tlc
+    from ..analyses.comparison import common_channel, common_load
     from ..loading import load_model
     from ..progress import ProgressLine
     from ..tlc import require_counterpart, require_specification

@@ -81,15 +81,16 @@ def _behaviour(evidence: Evidence) -> Task:
 
 
 def _compare(evidence: Evidence) -> Task:
+    from ..analyses.comparison import common_channel, common_load
     from ..loading import load_model
-    from .compare import PROMISES, common_load, compare
+    from .compare import compare
 
     given = _options(compare, evidence.arguments)
     a = load_model(given["a"], given["readings_a"], given["settings_a"])
     b = load_model(given["b"], given["readings_b"], given["settings_b"])
     asked = {**given, "model": given["a"], "readings": given["readings_a"], "settings": given["settings_a"]}
     asked["dests"] = given["dests"] or (None if given["groups"] else common_load(a, b))
-    asked["channel"] = given["channel"] or max((m.model.channel for m in (a, b)), key=PROMISES.index)
+    asked["channel"] = given["channel"] or common_channel(a, b)
     asked |= {"duplicates": 0, "losses": 0, "crashes": 0, "restarts": 0, "properties": ()}
     return Compare(_question(asked), (a, b), _limits(given))
 

@@ -59,6 +59,12 @@ def signals_passed_on() -> Iterator[None]:
             signal.raise_signal(number)
 
 
+def record_signal(number: int) -> None:
+    """Remember a signal that has stopped a search, so that `signals_passed_on` raises it again."""
+    if _received:
+        _received[-1].append(number)
+
+
 class BrokenOff(Stop):
     """Aborts a model call that outlasts the time limit or Ctrl-C. A second Ctrl-C raises it anywhere."""
 
@@ -106,8 +112,7 @@ class Watch:
             signal.signal(number, handler)
 
     def _interrupt(self, number: int, frame: FrameType | None) -> None:
-        if _received:
-            _received[-1].append(number)
+        record_signal(number)
         if self.reason is not None:
             raise BrokenOff
         self.reason = INTERRUPTED

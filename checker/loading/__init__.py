@@ -42,7 +42,7 @@ class LoadedModel:
 
 
 def load_model(
-    spec: str | type[Model] | Model, readings: Sequence[str] = (), settings: Sequence[str] = ()
+    spec: str | Path | type[Model] | Model, readings: Sequence[str] = (), settings: Sequence[str] = ()
 ) -> LoadedModel:
     """The model `spec`, a built-in name or path/to/file.py:Class, with `readings` such as "J-3a" selected, and
     parameters set by `settings` such as "K=5".
@@ -55,6 +55,7 @@ def load_model(
         if readings or settings:
             raise UsageError("--reading and --set are for models: a program takes its options in its own command")
         return LoadedModel(NAME, spec, {}, built_in=False)
+    spec = str(spec) if isinstance(spec, Path) else spec
     if not isinstance(spec, str):
         return _given(spec, readings, settings)
     base, _, wrapper = spec.partition("@")

@@ -151,7 +151,8 @@ def spark_session(
             if is_first:
                 _cleanup.callback(setattr, SparkSession, "_activeSession", SparkSession._activeSession)
                 _cleanup.callback(setattr, context, "pythonExec", context.pythonExec)
-                context.pythonExec = python_of_workers(context.master, context.getConf().get("spark.pyspark.python"))
+                configured = context.getConf().get("spark.pyspark.python")
+                context.pythonExec = python_of_workers(str(context.master), configured)
         if running and master not in (None, context.master):
             warnings.warn(f"--master {master} is ignored: this process runs Spark on {context.master}", stacklevel=1)
         yield stack.enter_context(_isolated(host, SQL_SETTINGS | (settings or {}))) if running else host
@@ -216,6 +217,8 @@ def _isolated(host: SparkSession, settings: dict[str, str]) -> Iterator[SparkSes
     try:
         yield session
     finally:
+        if type(host)._activeSession is session:
+            type(host)._activeSession = host._instantiatedSession
         with suppress(Exception):  # the Java process may be gone
             java_class.setActiveSession(active.get()) if active.isDefined() else java_class.clearActiveSession()
 

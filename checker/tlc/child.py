@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from types import FrameType
 
+from ..engine.limits import record_signal
 from ..portable import current_memory, kill_group
 from ..progress import Progress
 from ..stop_reason import INTERRUPTED, time_is_up
@@ -120,16 +121,19 @@ def _terminated_like_interrupted() -> Iterator[None]:
     """A request to terminate ends the run as Ctrl-C does, so that Java does not outlive us."""
 
     def interrupt(number: int, frame: FrameType | None) -> None:
+        record_signal(number)
         raise KeyboardInterrupt
 
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    before = signal.signal(signal.SIGTERM, interrupt)
+    handled = [n for n in (signal.SIGINT, signal.SIGTERM) if signal.getsignal(n) not in (signal.SIG_IGN, None)]
+    before = {number: signal.signal(number, interrupt) for number in handled}
     try:
         yield
     finally:
-        signal.signal(signal.SIGTERM, before)
+        for number, handler in before.items():
+            signal.signal(number, handler)
 
 
 def _kill(process: subprocess.Popen[str]) -> None:

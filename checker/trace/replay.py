@@ -69,13 +69,13 @@ class _Comparison:
             self.step, self.difference = step, difference
 
 
-def replay(trace: Trace, model: str | Program | None = None) -> ReplayResult:
+def replay(trace: Trace, model: str | Program | LoadedModel | None = None) -> ReplayResult:
     """Execute `trace` again, with the built-in model that it names, or with the model that the user names.
 
     Code is never loaded because a file says so: a trace of a user's own model needs `model`, path/to/file.py:Class.
     Raises UsageError without it, and whatever loading the model or parsing the scenario raises.
     """
-    loaded = reload(trace, model)
+    loaded = model if isinstance(model, LoadedModel) else reload(trace, model)
     scenario = None if trace.scenario is None else parse_scenario(trace.scenario[1], printable(trace.scenario[0]))
     run = Run(ModelCalls(loaded, trace.bounds), trace.bounds, scenario)
     found = _compare(trace, run)

@@ -11,12 +11,12 @@ import pytest
 
 from precede.checker import formats
 from precede.checker.analyses.ablation import Ablation, StepTakenOut, as_json, default_properties, exit_code
+from precede.checker.analyses.ablation_report import describe_purpose
 from precede.checker.analyses.redundancy import with_others
 from precede.checker.analyses.step_removal import labelled_steps, without
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.cli import run
-from precede.checker.cli.ablate import purpose
 from precede.checker.engine import Limits
 from precede.checker.loading import load_model
 from precede.checker.trace import read_trace
@@ -225,7 +225,7 @@ def test_what_steps_do_together_may_stay_open() -> None:
     ablation.limits = Limits(states=5)
     together = with_others(ablation, alone)
     open_ones = [one for one in together if not one.complete]
-    assert open_ones and all(one.needed_for == () and purpose(one) == "nothing alone" for one in open_ones)
+    assert open_ones and all(one.needed_for == () and describe_purpose(one) == "nothing alone" for one in open_ones)
     assert exit_code(ablation.whole(), together) == 3
 
 

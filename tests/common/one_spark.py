@@ -15,7 +15,14 @@ from xdist.scheduler import LoadScopeScheduling
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-FILES = ("test_audit_splits.py", "test_explore.py", "test_explore_lost.py", "test_query.py", "test_study_job.py")
+FILES = (
+    "test_api_spark.py",
+    "test_audit_splits.py",
+    "test_explore.py",
+    "test_explore_lost.py",
+    "test_query.py",
+    "test_study_job.py",
+)
 """They run one after the other, in one process."""
 
 _running = ExitStack()

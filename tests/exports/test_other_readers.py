@@ -8,8 +8,8 @@ from types import SimpleNamespace
 import pytest
 
 from exported_runs import KINDS, run_of
+from precede import QueryResult
 from precede.checker.cli import run
-from precede.checker.cli.query import as_csv
 from precede.checker.exports.itf import itf
 from precede.checker.exports.itf_types import typed
 
@@ -44,7 +44,7 @@ def test_values_of_different_shapes_get_one_type():
 
 def test_texts_stay_texts_in_a_spreadsheet_and_numbers_stay_numbers():
     answer = SimpleNamespace(columns=["=a", "b"], rows=[["+1", -1], ["@x", "-y"]])
-    assert as_csv(answer) == "'=a,b\n'+1,-1\n'@x,'-y\n"
+    assert QueryResult.as_csv(answer) == "'=a,b\n'+1,-1\n'@x,'-y\n"
 
 
 @pytest.mark.parametrize("command", ["list", "check --sends 2", "compare --sends 1 rst"])

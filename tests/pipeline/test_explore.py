@@ -15,7 +15,6 @@ import pytest
 from compared_explorations import assert_runs, calls_of, in_memory, on_spark, said
 from precede.checker.bounds import Bounds
 from precede.checker.cli import run
-from precede.checker.cli.explore import as_begun
 from precede.checker.engine import Limits
 from precede.checker.errors import EnvironmentProblem, UsageError
 from precede.checker.formats import EXPLORATION
@@ -23,7 +22,7 @@ from precede.checker.loading import load_model
 from precede.checker.pipeline.explore import outcome, search, shuffle
 from precede.checker.pipeline.explore.folder import level_marks
 from precede.checker.pipeline.explore.names import collision_probability
-from precede.checker.pipeline.explore.outcome import question_of
+from precede.checker.pipeline.explore.outcome import question_of, with_stored_properties
 from precede.checker.pipeline.explore.tables import TABLES
 from precede.checker.properties import UserProperty
 from precede.checker.question import ask
@@ -226,13 +225,13 @@ def table(out: Path, name: str) -> list[dict[str, Any]]:
 def test_a_folder_that_version_0_1_began_with_faults_goes_on_with_its_own_properties(tmp_path):
     claimed = ["CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality"]  # the default for ks then
     question = ask("ks", sends=2, duplicates=1)
-    assert as_begun(question, tmp_path) == (question, ())
+    assert with_stored_properties(question, tmp_path) == (question, ())
     values = question_of(question.calls, question.bounds, claimed, None, False)
     (tmp_path / "exploration.json").write_text(json.dumps(EXPLORATION.document(**values)))
-    begun, notes = as_begun(question, tmp_path)
+    begun, notes = with_stored_properties(question, tmp_path)
     assert list(begun.properties) == claimed and notes[0].startswith("Integrity: not judged")
     other = ask("ks", sends=2, duplicates=1, properties=["Integrity"])
-    assert as_begun(other, tmp_path) == (other, ())
+    assert with_stored_properties(other, tmp_path) == (other, ())
 
 
 @pytest.mark.parametrize(("model", "settings"), CASES, ids=lambda case: str(case)[:40])

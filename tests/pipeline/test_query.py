@@ -6,11 +6,12 @@ import random
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import pyarrow as pa
 import pytest
 
 from compared_explorations import on_spark
+from precede import QueryResult
 from precede.checker.bounds import Bounds
-from precede.checker.cli.query import as_csv, as_json
 from precede.checker.errors import EnvironmentProblem, UsageError
 from precede.checker.pipeline.explore.querying import Answer, ask_sql, cell, computed, first_rows, open_views, rows_of
 from precede.checker.pipeline.quick_sql.answers import quick_answer
@@ -106,9 +107,9 @@ def test_rows_are_bounded_and_said_to_be(asked: SparkSession) -> None:
 def test_what_is_printed_is_escaped() -> None:
     assert cell("a\x1b[31m\nb") == "a�[31m�b"
     assert (cell(None), cell([1, 2]), cell(0.1)) == ("-", "[1,2]", "0.1")
-    found = Answer(["x", "y"], [[1, None], ['"', [1]]], True)
-    assert as_csv(found) == 'x,y\n1,\n"""",[1]\n'
-    assert as_json(found) == {"columns": ["x", "y"], "rows": [[1, None], ['"', [1]]], "complete": True}
+    found = QueryResult(pa.table({"x": ["1", '"'], "y": [None, [1]]}), 2)
+    assert found.as_csv() == 'x,y\n1,\n"""",[1]\n'
+    assert [found.as_json()[name] for name in Answer._fields] == [["x", "y"], [["1", None], ['"', [1]]], True]
 
 
 def test_a_folder_of_something_else_has_no_tables(spark: SparkSession, tmp_path: Path) -> None:

@@ -71,7 +71,7 @@ def audit(name: str, table: pa.Table, wanted: Wanted) -> dict[str, Any]:
     """The row of PARTS for the EVENTS of one execution, in the order of their files and lines."""
     judged = judge(name, table, wanted.words, wanted.order)
     describer = Describer(judged, wanted.files)
-    drawn = pictures(describer, wanted.diagrams) if wanted.diagrams else []
+    drawn = pictures(describer, wanted.diagrams) if wanted.diagrams and (wanted.kept or len(judged.early)) else []
     document = describer.document(wanted.long)
     document["model"] = wanted.algorithm and conformance(judged, wanted.algorithm, wanted.files)
     is_doubted = not wanted.doubted.isdisjoint(table["file"].unique().to_pylist())

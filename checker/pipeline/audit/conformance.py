@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Sequence
 from functools import cache
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from precede.models import Message, Packet, Step
@@ -28,11 +29,18 @@ FOLLOWS, UNDECIDED = "follows", "not judged"
 
 
 class Algorithm(NamedTuple):
-    """A model as the command line names it."""
+    """The arguments of `load_model` for the model that a log should follow."""
 
-    name: str
+    model: Any
+    """A name, a path, a class or an instance."""
     readings: tuple[str, ...] = ()
     settings: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """The name of the model in reports."""
+        given = self.model
+        return str(given) if isinstance(given, str | Path) else getattr(given, "__name__", type(given).__name__)
 
 
 @cache

@@ -66,7 +66,10 @@ def audited_by_spark(
     with tempfile.TemporaryDirectory(prefix="precede-") as temporary:
         folder = (scratch or Path(temporary)).absolute() / f"{READING}{uuid.uuid4().hex}"
         try:
-            with spark_session("audit", master, memory, SETTINGS, host) as spark, warning_without_workers(spark.sparkContext):
+            with (
+                spark_session("audit", master, memory, SETTINGS, host) as spark,
+                warning_without_workers(spark.sparkContext),
+            ):
                 try:
                     yield from _audited(spark, survey, wanted, done, folder, progress)
                 except (PySparkException, Py4JError) as error:

@@ -69,6 +69,7 @@ Rows = Iterator[list[dict[str, Any]]]
 def run(request: Request, progress: Callable[[str], None]) -> Audited:
     """Audit. Raises EnvironmentProblem for what cannot be read or written, UsageError."""
     if request.algorithm:
+        loaded.cache_clear()  # its file may have changed since an earlier audit in this process
         loaded(request.algorithm)
     logs = find_logs(request.paths, request.reading)
     size = sum(log.path.stat().st_size for log in logs)
@@ -91,7 +92,9 @@ def run(request: Request, progress: Callable[[str], None]) -> Audited:
     if uses_spark:
         from .on_spark import audited_by_spark
 
-        batches = audited_by_spark(survey, wanted, done, request.master, request.memory, request.out, progress, request.spark)
+        batches = audited_by_spark(
+            survey, wanted, done, request.master, request.memory, request.out, progress, request.spark
+        )
     else:
         batches = _audited_here(survey, wanted, done, progress)
     engine = f"Spark on {resolve_master(request.master)}" if uses_spark else "one process"

@@ -5,9 +5,11 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import sys
+import tempfile
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -16,7 +18,7 @@ import pyarrow.compute as pc
 
 from ...errors import EnvironmentProblem
 from ..hdfs import PIECE, HdfsPath
-from ..places import Place
+from ..places import Place, place_of
 from .readers import columns, encodings, json_documents, ndjson, own_traces, shiviz, spans
 from .readers.detection import JSON, NDJSON, PARQUET, SPANS, TRACE, Form, Reading, escape_name, form_of
 from .readers.records import Entry, table_of
@@ -70,6 +72,28 @@ def fetch(place: HdfsPath, folder: Path, reading: Reading) -> Path:
         os.utime(copy, ns=(status.modification_time * 10**6,) * 2)  # a resumed audit compares it
     reading.fetched[copy] = place
     return copy
+
+
+@contextmanager
+def local_copies(logs: Sequence[str], reading: Reading) -> Iterator[list[Path]]:
+    """Provide the logs as local paths. A log is read twice, so standard input (-), pipes and HDFS are copied."""
+    named = [place_of(log, "LOG") for log in logs]
+    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+        paths = [log if isinstance(log, Path) else fetch(log, Path(folder, "hdfs"), reading) for log in named]
+        for index, log in enumerate(logs):
+            if log == "-" or paths[index].is_fifo():
+                paths[index] = Path(folder, "stdin" if log == "-" else f"pipe-{index + 1}")
+                reading.piped.add(paths[index])
+                opened = nullcontext(sys.stdin.buffer) if log == "-" else open(log, "rb")  # noqa: SIM115
+                with opened as source, paths[index].open("ab") as copy:
+                    shutil.copyfileobj(source, copy)
+        try:
+            yield paths
+        except EnvironmentProblem as problem:
+            message = str(problem)
+            for path in paths:
+                message = message.replace(str(path), reading.name(path))
+            raise EnvironmentProblem(message.replace(folder + os.sep, "")) from None
 
 
 def find_logs(paths: Sequence[Path], reading: Reading) -> list[Log]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -23,14 +24,15 @@ from ...engine.visited import half_of, refill_rows
 from ...errors import ModelError
 from ...loading.digest import digest_of, named
 from ...portable import peak_memory
-from ...properties import UserProperty, require_local
+from ...properties import AT_RISK, UserProperty, require_local
+from ...question import Question
 from ...result import PropertyResult, Result
 from ...scenario import Scenario
 from ...trace.values import encode
 from ..places import Place
 from ..session import IN_ONE_PROCESS, check_options, resolve_master, spark_session
 from .findings import read_states
-from .folder import Folder
+from .folder import Folder, read_question
 from .jobs import SETTINGS, Jobs
 from .levels import complete_levels
 from .names import collision_probability, names_of_rows
@@ -67,6 +69,23 @@ def question_of(
         "properties": [p if isinstance(p, str) else p.name for p in properties],
         "to_the_end": to_the_end,
     }
+
+
+def with_stored_properties(problem: Question, out: Place) -> tuple[Question, tuple[str, ...]]:
+    """Return the problem with the properties of the exploration to resume, and a note if defaults are missing.
+
+    Before version 0.2.0, faults did not add Delivery and Integrity to the default properties.
+    """
+    if not (out / "exploration.json").is_file():
+        return problem, ()
+    begun = read_question(out).get("properties")
+    names = [item if isinstance(item, str) else item.name for item in problem.properties]
+    if not isinstance(begun, list) or [name for name in names if name in begun or name not in AT_RISK] != begun:
+        return problem, ()
+    left = [name for name in names if name not in begun]
+    kept = tuple(item for item, name in zip(problem.properties, names, strict=True) if name in begun)
+    note = f"{' and '.join(left)}: not judged, since the exploration in this folder was begun with fewer properties"
+    return replace(problem, properties=kept), (note,) if left else ()
 
 
 def explore_on_spark(

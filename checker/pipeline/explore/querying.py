@@ -54,6 +54,14 @@ class Answer(NamedTuple):
     complete: bool
 
 
+def describe_tables() -> str:
+    """Return the tables and their columns, as help text."""
+    lines = ["Tables, each with a column `level` besides those listed:"]
+    for name, columns in VIEWS.items():
+        lines += [f"  {name}", *(f"    {column.name}: {column.says}" for column in columns)]
+    return "\n".join([*lines, "  levels", *(f"    {name}: {says}" for name, says in LEVELS_SAY.items())])
+
+
 def whole_levels(path: Place) -> list[LevelMark]:
     """The committed levels. Raises EnvironmentProblem for a folder that no exploration wrote, or that lacks states."""
     read_question(path)

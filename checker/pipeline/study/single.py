@@ -2,24 +2,85 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import nullcontext
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from statistics import fmean
 from typing import Any
 
 from precede.models import Model
 
-from ...errors import ModelError, PrecedeError, UsageError
+from ...errors import HOLDS, INCOMPLETE, ModelError, PrecedeError, UsageError
+from ...formats import SIMULATION
 from ...loading import LoadedModel
 from ...loading.user_code import one_line, prints_to_stderr
 from ...programs.model import LiveProgram, Program
+from ...report import aligned
+from ...result import JobResult
 from .outcome import figures
 from .workload import Workload, draw
 
 COUNTS = ("causal_order_violations", "duplicates", "never_delivered")
 """The fields of `simulation.Violations`; a kernel does not count them."""
 SUMMED = (*COUNTS, "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
+NO_SENDS = (
+    "\nNo send fell into the time in which every process is measured, so there is no figure per send: measure more "
+    "copies (--measured)."
+)
+CUT_OFF = "\nA run was cut off because its packets did not end. What was missing then counts as never delivered."
+
+
+@dataclass(frozen=True, repr=False)
+class SimulationResult(JobResult):
+    """The figures of some random runs. They are samples, so the result never says that a property holds."""
+
+    model: LoadedModel
+    workload: Workload
+    engine: str
+    requested_runs: int
+    figures: dict[str, Any]
+    """Counts summed over the runs, and averaged means, by name; None for a figure that was not measured."""
+    seeds_with_violations: list[int]
+    trace = None
+
+    @property
+    def complete(self) -> bool:
+        """Whether all requested runs are finished."""
+        return bool(self.figures["runs"] == self.requested_runs)
+
+    @property
+    def exit_code(self) -> int:
+        """75 if a message was never delivered, 3 after Ctrl-C, else 0, also with early or repeated deliveries."""
+        return ModelError.exit_code if self.figures["never_delivered"] else HOLDS if self.complete else INCOMPLETE
+
+    def lines(self) -> Iterator[object]:
+        """Yield the table of figures, and remarks about it."""
+        runs, seeds = self.figures["runs"], self.seeds_with_violations
+        yield from aligned([[name, _format_figure(value)] for name, value in self.figures.items()], right=[1])
+        if not self.figures["sends"]:
+            yield NO_SENDS
+        if seeds and self.requested_runs > 1:
+            yield f"\n{len(seeds):,} of {runs:,} runs went wrong, first that of --seed {seeds[0]}."
+        if self.figures.get("runs_cut_off"):
+            yield CUT_OFF
+        if not self.complete:
+            yield f"\nincomplete: interrupted after {runs:,} of {self.requested_runs:,} runs"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede study simulate`."""
+        return SIMULATION.document(
+            model=self.model.name,
+            readings=self.model.readings,
+            engine=self.engine,
+            workload=self.workload.as_dict(),
+            figures=self.figures,
+            seeds_with_violations=self.seeds_with_violations,
+            program=self.model.model.command if isinstance(self.model.model, Program) else None,
+        )
+
+
+def _format_figure(value: float | None) -> str:
+    return "not measured" if value is None else f"{value:,}" if isinstance(value, int) else f"{value:,.6g}"
 
 
 def simulated_often(

@@ -1,0 +1,96 @@
+"""The TLA+ specification of a cross-check: that of tla/, one generated from the model, or the user's own."""
+
+from __future__ import annotations
+
+import re
+import threading
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
+from typing import NamedTuple
+
+from ...bounds import Bounds
+from ...errors import EnvironmentProblem, UsageError
+from ...files import write_text
+from ...question import Question
+from ...tlc.configuration import configuration, invariants_of
+from ...tlc.declared import MODULES, modules_of, source_of
+from ...tlc.supplied import specified_by
+
+_lock = threading.RLock()
+
+
+class Specification(NamedTuple):
+    """The modules for a problem, as source text by name; None stands for those of tla/."""
+
+    problem: Question
+    modules: Mapping[str, str] | None
+
+    @contextmanager
+    def active(self) -> Iterator[None]:
+        """Make these modules the model's specification. The table is global, so other threads wait meanwhile."""
+        with _lock, specified_by(self.problem.calls.loaded, self.modules) if self.modules else nullcontext():
+            yield
+
+
+def is_bundled(model: object) -> bool:
+    """Return whether `model` is the name of a built-in model that has a specification in tla/."""
+    with _lock:
+        return isinstance(model, str) and model in MODULES
+
+
+def generate_modules(problem: Question) -> dict[str, str]:
+    """Translate a model to TLA+. Raises SpecificationError for unsupported Python, or UsageError."""
+    from ...symbolic.lifting.tla import module_text
+    from ...symbolic.lifting.values import Outside
+    from ...symbolic.solver_lock import exclusive_solver
+
+    loaded = problem.calls.loaded
+    if problem.bounds.self_addressed == "at-send":
+        raise UsageError("--self at-send: a generated module has forbidden and network only; use `precede check`")
+    name = re.sub(r"\W", "", type(loaded.model).__name__, flags=re.ASCII) + "Model"
+    try:
+        with exclusive_solver():
+            if not loaded.model.direct:
+                _compare_with_python(problem)
+            return {name: module_text(loaded, name, problem.bounds)}
+    except Outside as error:
+        if loaded.built_in:
+            raise UsageError(
+                f"{loaded.name} has no TLA+ specification that precede can generate: {error.what}; use `precede check "
+                f"{loaded.name}`, or --spec FILE"
+            ) from None
+        error.instead += "; or give a module of your own with --spec FILE"
+        raise
+
+
+def _compare_with_python(problem: Question) -> None:
+    """Raise Outside where random runs show that the formulas of a model that is not direct leave something out."""
+    from ...symbolic.induction.network_samples import COMPARED, sample_protocol
+    from ...symbolic.lifting.protocol import lift_protocol
+
+    loaded, load = problem.calls.loaded, problem.bounds.dests.replace("groups", "multicast")
+    bounds = Bounds(3, 3, dests=load, channel=problem.bounds.channel)
+    sample_protocol(loaded, lift_protocol(loaded.model, load), bounds, lambda text: None, COMPARED)
+
+
+def write_specification(problem: Question, folder: Path) -> list[str]:
+    """Write the active modules and a configuration, and return a report. Never overwrites a module that differs."""
+    model = problem.calls.loaded.name
+    name = MODULES[model]
+    refined = ("CausalMulticast", *["SemanticMulticast"] * problem.calls.model.semantic)
+    files = {folder / f"{module}.tla": source_of(module) for module in (*modules_of(name), *refined)}
+    try:
+        for file, text in files.items():
+            if file.exists() and (not file.is_file() or file.read_text("utf-8", "replace") != text):
+                raise EnvironmentProblem(f"{file} exists with another text: remove it, or name another folder")
+        folder.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise EnvironmentProblem(f"--write-spec {folder}: {error.strerror}") from None
+    files[folder / f"{name}.cfg"] = configuration(model, {}, problem.bounds, invariants_of(model, problem.properties))
+    for file, text in files.items():
+        write_text(file, text)
+    return [
+        f"wrote {folder / name}.tla, its configuration, and the modules that it extends",
+        f"in that folder, TLC checks it with: java -cp tla2tools.jar tlc2.TLC -deadlock {name}.tla",
+    ]

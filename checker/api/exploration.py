@@ -1,0 +1,115 @@
+"""Explorations into tables: `ExploreOptions`, the dispatcher `run_exploration`, and `precede.explore`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ..bounds import Channel, Dests, SelfAddressed
+from ..progress import ProgressLine, text_callback
+from .jobs import PROBLEM_RULES, AnyModel, ProblemOptions, SparkOptions, library_call
+from .model_check import Property
+from .results import Checked, save_trace
+from .validation import Duration, Integer, as_settings, several, validate
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
+    from ..answer import Answer
+
+
+@dataclass(frozen=True, kw_only=True)
+class ExploreOptions(ProblemOptions, SparkOptions):
+    """The options of `precede explore`. Raises UsageError for a value out of range."""
+
+    out: str | Path
+    to_the_end: bool = False
+    max_states: int | None = None
+    time_limit: float | None = None
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        validate(self, PROBLEM_RULES | {"max_states": Integer(1), "time_limit": Duration()})
+
+
+def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> Answer:
+    """Explore a model into the folder `out`, or resume the search there. Raises a PrecedeError for a mistake."""
+    problem = options.build_problem()
+    from ..answer import Answer
+    from ..engine import Limits
+    from ..pipeline.explore.jobs import SETTINGS
+    from ..pipeline.explore.outcome import explore_on_spark, with_stored_properties
+    from ..pipeline.places import place_of
+    from ..pipeline.session import spark_session, uri_of
+    from ..vacuity import add_sending, require_finished_scenario
+
+    out = place_of(str(options.out), "--out")
+    uri_of(out)
+    problem, notes = (problem, ()) if options.properties else with_stored_properties(problem, out)
+    show, waits = text_callback(progress), list[str]()
+
+    def report_waiting(text: str) -> None:
+        if progress is not None and not waits:
+            progress.say(text)
+        waits.append(text)
+        show(text)
+
+    show("exploring")
+    result = explore_on_spark(
+        problem.calls, problem.bounds, problem.properties, out.absolute(), master=options.master, memory=options.memory,
+        limits=Limits(options.max_states, options.time_limit), scenario=problem.scenario, to_the_end=options.to_the_end,
+        start=partial(spark_session, "explore", settings=SETTINGS, spark=options.spark) if options.spark else None,
+        on_progress=show, on_waiting=report_waiting,
+    )  # fmt: skip
+    problem = replace(problem, limits=Limits(seconds=options.time_limit))
+    result = add_sending(problem, require_finished_scenario(problem, result, progress), progress)
+    return Answer(problem, replace(result, notes=(*result.notes, *problem.notes, *notes)))
+
+
+def explore(
+    model: AnyModel,
+    *,
+    out: str | Path,
+    processes: int | None = None,
+    sends: int | None = None,
+    sends_per_process: int | None = None,
+    dests: Dests | None = None,
+    groups: str | None = None,
+    channel: Channel | None = None,
+    self: SelfAddressed = "forbidden",
+    duplicate: int = 0,
+    lose: int = 0,
+    crash: int = 0,
+    restart: int = 0,
+    set: Mapping[str, Any] | Iterable[str] | str = (),
+    reading: Iterable[str] | str = (),
+    property: Iterable[Property] | Property = (),
+    scenario: str | Path | None = None,
+    to_the_end: bool = False,
+    max_states: int | None = None,
+    time_limit: float | None = None,
+    trace: str | Path | None = None,
+    master: str | None = None,
+    memory: int = SparkOptions.memory,
+    spark: SparkSession | None = None,
+) -> Checked:
+    """Explore every run of a model within a bound, as `check` does, into Parquet tables for `query`.
+
+    `out` is a folder or an hdfs: URI; an unfinished exploration in it is resumed. The options are those of `precede
+    explore`, with `memory` in bytes. With `spark`, that session computes every level, and stays running and unchanged;
+    without it, Spark starts only for large levels or a cluster. Errors and signals are treated as in `check`.
+    """
+    options = ExploreOptions(
+        model=model, out=out, processes=processes, sends=sends, sends_per_process=sends_per_process, dests=dests,
+        groups=groups, channel=channel, self_addressed=self, duplicates=duplicate, losses=lose, crashes=crash,
+        restarts=restart, settings=as_settings(set), readings=several(reading), properties=several(property),
+        scenario=None if scenario is None else Path(scenario), to_the_end=to_the_end, max_states=max_states,
+        time_limit=time_limit, master=master, memory=memory, spark=spark,
+    )  # fmt: skip
+    with library_call():
+        result = Checked.from_report(run_exploration(options))
+        save_trace(result.trace, trace)
+    return result

@@ -1,0 +1,197 @@
+"""Audits of message logs: `AuditOptions`, the dispatcher `run_audit`, and `precede.audit` on top of both."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from os import PathLike
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, get_args
+
+from ..errors import UsageError
+from ..files import probe
+from ..progress import ProgressLine, text_callback
+from .jobs import AnyModel, SparkOptions, library_call
+from .validation import Duration, Integer, Rule, as_settings, several, validate
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
+    from ..pipeline.audit.result import AuditResult
+    from ..pipeline.audit.sources import Reading
+
+LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry"]
+EventOrder = Literal["lines", "time"]
+RULES: dict[str, Rule] = {
+    "window": Integer(1),
+    "diagrams": Integer(0, 100),
+    "parse_limit": Duration(),
+    "format": get_args(LogFormat),
+    "order": get_args(EventOrder),
+}
+MAX_FOLLOWED_LINES = 1000
+"""How many of its last lines the result of `follow` keeps."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class AuditOptions(SparkOptions):
+    """The options of `precede audit`. Raises UsageError for a value out of range, or for options that conflict."""
+
+    logs: tuple[str, ...] = ()
+    follow: bool = False
+    window: int = 100_000
+    model: AnyModel | None = None
+    readings: tuple[str, ...] = ()
+    settings: tuple[str, ...] = ()
+    send: tuple[str, ...] = ()
+    receive: tuple[str, ...] = ()
+    deliver: tuple[str, ...] = ()
+    other: tuple[str, ...] = ()
+    fields: tuple[str, ...] = ()
+    format: LogFormat | None = None
+    order: EventOrder | None = None
+    out: str | Path | None = None
+    parser: str | None = None
+    delimiter: str | None = None
+    parse_limit: float = 60.0
+    together: str | None = None
+    diagrams: int = 5
+    html: str | Path | None = None
+    json: str | Path | None = None
+    """The caller writes this file and `html`; neither may be one of the logs."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        validate(self, RULES)
+        if (self.readings or self.settings) and not self.model:
+            raise UsageError("--reading and --set are about the model of --model, which is not given")
+        if self.delimiter and not self.parser:
+            raise UsageError("--delimiter is about the expression of --parser, which is not given")
+        if self.parser and (self.fields or self.format):
+            raise UsageError("--parser names the fields by its groups; leave out --field and --format")
+        if not (self.follow or self.logs):
+            raise UsageError("name a LOG: a file, a folder, or - for standard input")
+        for name in ("out", "html", "json", "model", "master", "spark", "order") if self.follow else ():
+            if getattr(self, name):
+                raise UsageError(f"--{name} needs the whole log; leave out --follow or --{name}")
+        if self.follow and (len(self.logs) > 1 or (self.logs and Path(self.logs[0]).is_dir())):
+            raise UsageError("--follow reads one log; for several: tail -q -n +1 -F LOG... | precede audit --follow")
+
+    def build_reading(self) -> Reading:
+        """Return the settings of the log readers. Raises UsageError for a word or field with two meanings."""
+        from ..pipeline.audit.readers.expressions import GROUPS, checked_parser
+        from ..pipeline.audit.readers.fields import MEANINGS
+        from ..pipeline.audit.readers.words import Words
+        from ..pipeline.audit.sources import Reading
+        from ..pipeline.audit.tables import KINDS
+
+        words: dict[str, int] = {}
+        for kind, option in enumerate(KINDS):
+            for word in (word.strip().lower() for listed in getattr(self, option) for word in listed.split(",")):
+                if words.setdefault(word, kind) != kind:
+                    raise UsageError(f"`{word}` is given to both --{KINDS[words[word]]} and --{option}")
+        fields: dict[str, str] = {}
+        for pair in self.fields:
+            meaning, equals, name = pair.partition("=")
+            if meaning not in GROUPS or not equals:
+                raise UsageError(f"--field {pair}: write MEANING=NAME, where MEANING is one of {', '.join(MEANINGS)}")
+            if name and name in fields.values():
+                raise UsageError(f"--field {pair}: the field {name} has a meaning already")
+            fields[GROUPS[meaning]] = name
+        parser = checked_parser(self.parser, self.delimiter) if self.parser else None
+        return Reading(parser, self.parse_limit, self.together, fields=fields, words=Words(words), format=self.format)
+
+
+def run_audit(
+    options: AuditOptions, progress: ProgressLine | None = None, on_line: Callable[[str], None] | None = None,
+    runs: int = 0,
+) -> AuditResult:  # fmt: skip
+    """Audit the logs; with `follow`, pass each finding to `on_line` at once. Raises a PrecedeError for a mistake.
+
+    The result has up to `runs` traces of violations; with `html`, all that the page shows.
+    """
+    from ..pipeline.audit.conformance import Algorithm
+    from ..pipeline.audit.result import AuditResult
+    from ..pipeline.audit.running import MOST_RUNS, Request, run
+    from ..pipeline.audit.sources import local_copies
+    from ..pipeline.places import place_of
+
+    if options.follow:
+        return _follow(options, on_line)
+    out = place_of(str(options.out), "--out") if options.out else None
+    if options.html:
+        probe(Path(options.html), "--html")
+    algorithm = Algorithm(options.model, options.readings, options.settings) if options.model else None
+    reading = options.build_reading()
+    with local_copies(options.logs, reading) as paths:
+        outputs = {Path(target).resolve() for target in (options.html, options.json) if target}
+        if any(path.resolve() in outputs for path in paths):
+            raise UsageError("--html or --json would overwrite a log; name another file")
+        request = Request(
+            paths, reading, out, options.master, options.memory, options.diagrams, options.order, algorithm,
+            MOST_RUNS if options.html else runs, options.spark,
+        )  # fmt: skip
+        audited = run(request, text_callback(progress))
+    return AuditResult(audited.exit_code, audited)
+
+
+def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> AuditResult:
+    from ..pipeline.audit.result import AuditResult
+    from ..pipeline.audit.stream import chunks_of_file, chunks_of_input, follow
+    from ..trace.values import printable
+
+    lines: deque[str] = deque(maxlen=MAX_FOLLOWED_LINES)
+
+    def add_line(line: str) -> None:
+        lines.append(printable(line))
+        if on_line is not None:
+            on_line(lines[-1])
+
+    log = options.logs[0] if options.logs else "-"
+    name, chunks = ("stdin", chunks_of_input()) if log == "-" else (log, chunks_of_file(Path(log)))
+    return AuditResult(follow(chunks, name, options.build_reading(), options.window, add_line), None, lines)
+
+
+def audit(
+    logs: str | Path | Iterable[str | Path] = (),
+    *,
+    follow: bool = False,
+    on_line: Callable[[str], None] | None = None,
+    window: int = AuditOptions.window,
+    model: AnyModel | None = None,
+    set: Mapping[str, Any] | Iterable[str] | str = (),
+    reading: Iterable[str] | str = (),
+    send: Iterable[str] | str = (),
+    receive: Iterable[str] | str = (),
+    deliver: Iterable[str] | str = (),
+    other: Iterable[str] | str = (),
+    field: Mapping[str, str] | Iterable[str] | str = (),
+    format: LogFormat | None = None,
+    order: EventOrder | None = None,
+    out: str | Path | None = None,
+    parser: str | None = None,
+    delimiter: str | None = None,
+    parse_limit: float = AuditOptions.parse_limit,
+    together: str | None = None,
+    diagrams: int = AuditOptions.diagrams,
+    master: str | None = None,
+    memory: int = SparkOptions.memory,
+    spark: SparkSession | None = None,
+) -> AuditResult:
+    """Check whether the recorded message logs of a real system are causally ordered.
+
+    `logs` names one or several files, folders or hdfs: URIs, or "-" for standard input. The options are those of
+    `precede audit`; `field` may be a mapping such as {"process": "host"}, `parse_limit` is in seconds and `memory` in
+    bytes. With `spark`, that session does the work, and stays running and unchanged. `follow` reads until a pipe ends,
+    or until Ctrl-C, and passes each finding to `on_line` at once. A mistake raises a `PrecedeError`.
+    """
+    options = AuditOptions(
+        logs=tuple(map(str, [logs] if isinstance(logs, str | PathLike) else logs)), follow=follow, window=window,
+        model=model, readings=several(reading), settings=as_settings(set), send=several(send), receive=several(receive),
+        deliver=several(deliver), other=several(other), fields=as_settings(field), format=format, order=order, out=out,
+        parser=parser, delimiter=delimiter, parse_limit=parse_limit, together=together, diagrams=diagrams,
+        master=master, memory=memory, spark=spark,
+    )  # fmt: skip
+    with library_call():
+        return run_audit(options, on_line=on_line, runs=1)

@@ -1,0 +1,110 @@
+"""SQL on the tables of an exploration: `QueryOptions`, the dispatcher `run_query`, and `precede.query`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal, get_args
+
+from ..errors import UsageError
+from ..files import probe, write_text
+from ..progress import ProgressLine, text_callback
+from .jobs import SparkOptions, library_call
+from .validation import Integer, validate
+
+if TYPE_CHECKING:
+    import pyarrow as pa
+    from pyspark.sql import SparkSession
+
+    from ..pipeline.explore.query_result import QueryResult
+
+QueryEngine = Literal["auto", "spark"]
+
+
+@dataclass(frozen=True, kw_only=True)
+class QueryOptions(SparkOptions):
+    """The options of `precede query`. Raises UsageError for a value out of range, or without a query."""
+
+    folder: str | Path
+    sql: str
+    rows: int = 100
+    csv: str | Path | None = None
+    parquet: str | Path | None = None
+    engine: QueryEngine = "auto"
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        validate(self, {"rows": Integer(1, 1_000_000), "engine": get_args(QueryEngine)})
+        if not self.sql or not isinstance(self.sql, str):
+            raise UsageError("which question? Give it in SQL, such as 'SELECT level, states FROM levels'")
+
+
+def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> QueryResult:
+    """Run a query, and write the files `csv` and `parquet`. Raises UsageError or EnvironmentProblem."""
+    from ..pipeline.explore.query_result import QueryResult
+    from ..pipeline.explore.querying import write_parquet
+
+    for target, flag in ((options.csv, "--csv"), (options.parquet, "--parquet")):
+        if target is not None:
+            probe(Path(target), flag)
+    table = _compute(options, None if options.parquet else options.rows + 1, progress)
+    result = QueryResult(table, options.rows)
+    if options.parquet is not None:
+        write_parquet(table, Path(options.parquet))
+    if options.csv is not None:
+        write_text(Path(options.csv), result.as_csv())
+    return result
+
+
+def _compute(options: QueryOptions, limit: int | None, progress: ProgressLine | None) -> pa.Table:
+    """Return the first `limit` rows (None: all), computed without Spark if possible."""
+    from ..pipeline.explore.querying import SETTINGS, ask_sql, computed, open_views, whole_levels
+    from ..pipeline.places import place_of
+    from ..pipeline.quick_sql.answers import quick_answer
+    from ..pipeline.session import IN_ONE_PROCESS, check_options, resolve_master, spark_session, uri_of
+    from ..pipeline.workers import warning_without_workers
+
+    folder, show = place_of(str(options.folder), "DIR").absolute(), text_callback(progress)
+    check_options(options.master, options.memory)
+    whole_levels(folder)
+    uri_of(folder)
+    may_skip_spark = options.engine == "auto" and options.spark is None
+    if may_skip_spark and isinstance(folder, Path) and IN_ONE_PROCESS.fullmatch(resolve_master(options.master)):
+        show("reading the tables")
+        if (table := quick_answer(folder, options.sql, limit, options.memory)) is not None:
+            return table
+    show("starting Spark")
+    with (
+        spark_session("query", options.master, options.memory, SETTINGS, options.spark) as session,
+        warning_without_workers(session.sparkContext),
+    ):
+        open_views(session, folder)
+        frame = ask_sql(session, options.sql)
+        show("Spark computes the answer")
+        return computed(frame if limit is None else frame.limit(limit))
+
+
+def query(
+    folder: str | Path,
+    sql: str,
+    *,
+    rows: int = QueryOptions.rows,
+    csv: str | Path | None = None,
+    parquet: str | Path | None = None,
+    engine: QueryEngine = QueryOptions.engine,
+    master: str | None = None,
+    memory: int = SparkOptions.memory,
+    spark: SparkSession | None = None,
+) -> QueryResult:
+    """Run a read-only query in Spark's SQL on the tables that `explore` wrote into `folder`.
+
+    The result has at most `rows` rows, and says whether it is `complete`; the file `parquet` always gets all rows.
+    `memory` is in bytes. With `spark`, that session computes the result, and keeps its own views and settings; without
+    it, common queries on a local folder need no Spark. A mistake, also in the SQL, raises a `PrecedeError`.
+    """
+    options = QueryOptions(
+        folder=folder, sql=sql, rows=rows, csv=csv, parquet=parquet, engine=engine, master=master, memory=memory,
+        spark=spark,
+    )  # fmt: skip
+    with library_call():
+        return run_query(options)

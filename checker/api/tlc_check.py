@@ -1,0 +1,156 @@
+"""Cross-checks with TLC: `TlcOptions`, the dispatcher `run_cross_check`, and `precede.tlc` on top of both."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ..bounds import Channel, Dests, SelfAddressed
+from ..errors import UsageError
+from ..progress import ProgressLine
+from ..stop_reason import raise_if_interrupted
+from .jobs import PROBLEM_RULES, AnyModel, ProblemOptions, library_call
+from .model_check import Property
+from .results import save_trace
+from .validation import Duration, Integer, Rule, as_settings, several, validate
+
+if TYPE_CHECKING:
+    from ..analyses.cross_check.result import CrossCheck
+
+DEFAULT_DEPTH = 100
+MAX_DEPTH = 60_000
+"""TLC takes no longer runs than 65,535 states."""
+SUPPLIED_SENDS = 3
+"""The default bound for a generated or user-written specification, whose states are compared one by one."""
+RULES: dict[str, Rule] = {
+    **PROBLEM_RULES,
+    **dict.fromkeys(("workers", "simulate", "memory_limit"), Integer(1)),
+    "depth": Integer(1, MAX_DEPTH),
+    "seed": Integer(0, 2**63 - 1),
+    "time_limit": Duration(),
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class TlcOptions(ProblemOptions):
+    """The options of `precede tlc MODEL`. Raises UsageError for a value out of range, or for options that conflict."""
+
+    generate: bool = False
+    spec: str | Path | None = None
+    write_spec: str | Path | None = None
+    workers: int = 1
+    states: bool = False
+    temporal: bool = False
+    symmetry: bool = False
+    coverage: bool = False
+    simulate: int | None = None
+    depth: int | None = None
+    seed: int | None = None
+    time_limit: float | None = None
+    memory_limit: int | None = None
+    trace: str | Path | None = None
+
+    def __post_init__(self) -> None:
+        validate(self, RULES)
+        for name in ("depth", "seed"):
+            if self.simulate is None and getattr(self, name) is not None:
+                raise UsageError(f"--{name} {getattr(self, name)}: it is about --simulate, the random walks")
+        for name in ("temporal", "symmetry", "states"):
+            if self.simulate is not None and getattr(self, name):
+                raise UsageError(
+                    f"--{name} and --simulate exclude each other: a walk sees neither all states nor for ever"
+                )
+        if self.spec is not None and (self.generate or self.write_spec is not None):
+            raise UsageError(
+                "--spec names a module of your own, and --generate and --write-spec make one: choose one way"
+            )
+        if self.write_spec is not None and self.trace is not None:
+            raise UsageError("--write-spec runs nothing, so there is no result for --trace")
+
+
+def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -> CrossCheck:
+    """Compare with TLC, let it take random walks, or write its input. Raises a PrecedeError for a mistake."""
+    from ..analyses.cross_check.result import CrossCheck
+    from ..analyses.cross_check.runs import TlcRun, cross_check_with_tlc, simulate_with_tlc
+    from ..analyses.cross_check.specification import Specification, generate_modules, is_bundled, write_specification
+    from ..tlc import Simulation, require_counterpart, require_specification, require_symmetry, temporal_of
+    from ..tlc.supplied import read_modules
+
+    is_supplied = bool(options.generate or options.spec or options.write_spec) or not is_bundled(options.model)
+    needs_states = is_supplied and options.simulate is None and options.scenario is None
+    problem = options.build_problem(sends=SUPPLIED_SENDS if needs_states and options.sends is None else options.sends)
+    modules = read_modules(Path(options.spec)) if options.spec else generate_modules(problem) if is_supplied else None
+    specification, loaded = Specification(problem, modules), problem.calls.loaded
+    with specification.active():
+        require_specification(loaded.name, (), problem.scenario)
+        require_counterpart(loaded.name, loaded.readings, problem.bounds, loaded.settings)
+        require_specification(loaded.name, problem.properties)
+        if options.write_spec is not None:
+            return CrossCheck(specification, [*write_specification(problem, Path(options.write_spec))])
+        formulas = temporal_of(loaded.name) if options.temporal else ()
+        if options.symmetry:
+            require_symmetry(loaded.name, loaded.readings, problem.bounds, loaded.settings, formulas)
+        walks = (
+            Simulation(options.simulate, options.depth or DEFAULT_DEPTH, options.seed or 0)
+            if options.simulate
+            else None
+        )
+        run = TlcRun(
+            problem, specification, options.workers, formulas, options.symmetry, options.coverage, walks,
+            options.time_limit, options.memory_limit, progress,
+        )  # fmt: skip
+        if walks is not None:
+            return simulate_with_tlc(run)
+        return cross_check_with_tlc(run, options.states or needs_states, reports_replay=options.trace is not None)
+
+
+def tlc(
+    model: AnyModel,
+    *,
+    processes: int | None = None,
+    sends: int | None = None,
+    sends_per_process: int | None = None,
+    dests: Dests | None = None,
+    groups: str | None = None,
+    channel: Channel | None = None,
+    self: SelfAddressed = "forbidden",
+    set: Mapping[str, Any] | Iterable[str] | str = (),
+    reading: Iterable[str] | str = (),
+    property: Iterable[Property] | Property = (),
+    generate: bool = False,
+    spec: str | Path | None = None,
+    write_spec: str | Path | None = None,
+    workers: int = TlcOptions.workers,
+    states: bool = False,
+    temporal: bool = False,
+    symmetry: bool = False,
+    coverage: bool = False,
+    simulate: int | None = None,
+    depth: int | None = None,
+    seed: int | None = None,
+    time_limit: float | None = None,
+    memory_limit: int | None = None,
+    trace: str | Path | None = None,
+) -> CrossCheck:
+    """Explore a model, let TLC check its TLA+ specification, and compare verdicts and counts. Needs Java.
+
+    `model` is a built-in name, "path/to/file.py:Class", a class or an instance; unless it is a name with a module in
+    tla/, the specification is generated from its code. The options are those of `precede tlc`, without faults, which no
+    specification has. `time_limit` is in seconds, `memory_limit` in bytes, and `trace` names a file for TLC's
+    counterexample. A mistake raises a `PrecedeError`. Calls from several threads take turns.
+    """
+    options = TlcOptions(
+        model=model, processes=processes, sends=sends, sends_per_process=sends_per_process, dests=dests, groups=groups,
+        channel=channel, self_addressed=self, settings=as_settings(set), readings=several(reading),
+        properties=several(property), generate=generate, spec=spec, write_spec=write_spec, workers=workers,
+        states=states, temporal=temporal, symmetry=symmetry, coverage=coverage, simulate=simulate, depth=depth,
+        seed=seed, time_limit=time_limit, memory_limit=memory_limit, trace=trace,
+    )  # fmt: skip
+    with library_call():
+        result = run_cross_check(options)
+        raise_if_interrupted(result.states_left_out)
+        if trace is not None:
+            save_trace(result.trace, trace)
+    return result
