@@ -1,6 +1,8 @@
 """Programs that a careless symbolic executor would translate wrongly. No test here relies on runs of a protocol."""
 
 import runpy
+import textwrap
+from functools import lru_cache
 from pathlib import Path
 from random import Random
 
@@ -14,6 +16,7 @@ from precede.checker.symbolic.lifting.looping import lift_with_loops
 from precede.checker.symbolic.lifting.loops import Interpreter
 from precede.checker.symbolic.lifting.solver import valid
 from precede.checker.symbolic.lifting.values import Outside
+from precede.models import Message
 from python_programs import LOOPS, MODEL, PRELUDE, function_source
 
 CASES = Path(__file__).parent.parent / "cases" / "prove"
@@ -98,6 +101,9 @@ REFUSED = {
     "x = 0\ng = (x + 1 for _ in V) if t else None\nfor y in g: x += y\nreturn x": "its iterator still reads",
     "out, ok = [], True\nfor k, t in Q:\n if any(a > b for a in out for b in out): ok = False\n out.append(t)\n"
     "return ok": "depends on the order",
+    "if t:\n x = 1\n g = (x for _ in V)\nelse: g = None\nx = 2\nreturn g is None or sum(g)": "after a variable changed",
+    "if False: f = lambda a=(Pair := t): a\nreturn Pair(i, t)": "Pair may have no value",
+    "if t > 255: V.__name__": "attribute __name__",
 }
 RAISING = [
     "return sorted(Record(k) for k in D)",
@@ -105,13 +111,17 @@ RAISING = [
     "return sorted((k, Record(t)) for k, t in S)",
     "return min([i], key=lambda k: V[k])",
     "match Pair(i, t) if t > 0 else None:\n case Pair(_, k=1): pass",
+    "match Pair(i, t) if t > 0 else None:\n case Pair(None, _, _): pass",
 ]
 EXACT = [
     "return tuple(reversed(Q))",
     "return list(reversed({i: t})), tuple[int, ...](V), sorted(S, reverse=False)",
     "return dict({(i, j): t} if n else None)",
     "return sorted((k, Record(k)) for k in D)",
+    "A = V[int((V := W) is None):]\nreturn tuple(A)",
+    "def g():\n if False: [x for x in (yield)]\n return (t,)\nreturn tuple(g())",
 ]
+CACHING = "@dataclass(frozen=True{})\nclass C(Model):\n x: int\n @cache\n def g(self): return self.x\n"
 
 
 @pytest.mark.parametrize("body", REFUSED)
@@ -142,6 +152,17 @@ def test_an_operation_within_its_precondition_is_exact(body):
     ("class C(dict): pass", "C.fromkeys(())", "is a classmethod_descriptor"),
     ("from enum import Enum\nclass C(Enum):\n A = 1\n __hash__ = None", "{C.A}", "attribute A"),
     ("@cache\ndef g(): yield 1", "sum(g()) + sum(g())", "an iterator is cached"),
+    ("@dataclass(frozen=True)\nclass C(Record):\n x: int = 0\n __eq__ = Record.__eq__", "C(1)", "defines __eq__"),
+    ("class C(Pair): _replace = Step._replace", "C(1, 2)", "defines _replace"),
+    ("class C(Pair): limit = 0\nc = C(1, 2)\nc.limit = 256", "c.limit", "has the attribute limit"),
+    ("Record.__dataclass_fields__['t'].default_factory = list", "Record(1)", "default of t in Record was replaced"),
+    ("def g(): return max(1, 2)\ng = type(g)(g.__code__, {'__builtins__': {'max': min}})", "g()", "built-ins of its"),
+    ("N = 1\n@cache\ndef g(x): return N\ng(256)\nN = True", "g(0)", "a result that its code does not return"),
+    ("@cache\ndef g(): return [0]\ng().append(1)", "len(g())", "a result that its code does not return"),
+    ("cached(True, 0)", "cached(1, 0)", "may confuse"),
+    (CACHING.format("") + "a, b = C(1), C(True)", "a.g(), b.g()", "may confuse"),
+    (CACHING.format(", eq=False") + "a = C(1)", "a.g()", "may ignore an attribute"),
+    (CACHING.format("") + "C.__eq__, a = lambda *_: True, C(1)", "a.g()", "may ignore an attribute"),
 ])  # fmt: skip
 def test_a_class_or_function_outside_the_whitelist_is_refused(definition, expression, message):
     code = load(f"{PRELUDE}{definition}\ndef code(): return {expression}\n").code
@@ -161,3 +182,49 @@ def test_a_loop_may_give_a_variable_a_wider_shape():
     before = "'a' if packet.to > 2 else 'b'"
     source = MODEL.format(first="'a'", before=before, loop=loop, after="", stored="extra", delivered="out")
     assert compare_model(PRELUDE + source, Random(0)) == {"equal": 3}
+
+
+@pytest.mark.parametrize("options", [{"maxsize": None}, {"typed": True}, {"maxsize": 9}])
+def test_a_cache_is_accepted_until_a_global_of_its_function_changes(options):
+    source = (CASES / "d0_correct.py").read_text().replace("V[k - 1] + 1,", "V[k - 1] + step(0),")
+    module = load(source + "ONE = 1\n@memo\ndef step(x, y=0): return ONE + y\n", memo=lru_cache(**options))
+    module.step(0), module.step((1, 2)), module.step(1, 2), module.step(1, y=2), module.step(y=1, x=2)
+    lift(module.M())
+    module.tick.__globals__["ONE"] = 2
+    with pytest.raises(Outside, match=r"line \d+: the cache of step holds a result"):
+        lift(module.M())
+
+
+def test_a_patched_message_class_is_refused(monkeypatch):
+    model = load_model(f"{CASES}/d0_correct.py:M").model
+    monkeypatch.setattr(Message, "__bool__", lambda self: self.number < 256, raising=False)
+    with pytest.raises(Outside, match=r"line \d+: Message defines __bool__"):
+        lift(model)
+
+
+def model_with_list(start, loop, stored):
+    """Return a model whose buffer is a sorted tuple in the state, and a list in the loop."""
+    loop = textwrap.indent(f"buffer = [*state.buffer, packet]; {start}\n{loop}\nbuffer = {stored}", " " * 8).strip()
+    source = MODEL.format(first=0, before=0, loop=loop, after="", stored=0, delivered="out")
+    return load(PRELUDE + source.replace("frozenset(), 0", "(), 0").replace("state.buffer | {packet}", "()")).M()
+
+
+def test_an_entry_that_enters_a_loop_twice_is_an_obligation_even_if_it_is_stored_once():
+    loop = LOOPS[0].format("buffer.remove(p); out.append(p.message)")
+    model = model_with_list("buffer += [packet] if packet.control > 2**32 else []", loop, "tuple(sorted(set(buffer)))")
+    obligations = lift_with_loops(model, "multicast").handler("receive").obligations
+    assert "no two entries of a stored tuple have the same numbers" in [one.text for one in obligations]
+
+
+def test_a_loop_that_keeps_changed_entries_is_refused():
+    loop = """more = True
+while more:
+ more = False
+ rest = []
+ for p in buffer:
+  if (p := p._replace(control=min(p.control, 255))) and due(p, clock):
+   out.append(p.message); more = True; clock = tuple(x + 1 for x in clock)
+  else: rest.append(p)
+ buffer = rest"""
+    with pytest.raises(Outside, match="changes both in this loop and around it"):
+        lift_with_loops(model_with_list("", loop, "tuple(sorted(buffer))"), "multicast")

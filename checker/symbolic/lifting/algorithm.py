@@ -7,11 +7,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from precede.models import Message, Model, Packet, Step
+from precede.models import Message, Model, Packet, Signal, Step
 
 from . import shapes
 from . import terms as t
 from . import values as v
+from .caches import forget_checked_caches
+from .classes import is_record
 from .groups import DEST as DEST
 from .loops import Interpreter
 from .operators import Obligation
@@ -136,7 +138,11 @@ def defines(model: Model, name: str) -> bool:
 
 
 def require_causal_steps(model: Model) -> None:
-    """Raise Outside for the kinds of models that no proof covers."""
+    """Raise Outside for the kinds of models that no proof covers. Each translation of a model begins here."""
+    forget_checked_caches()
+    with located(place_of(model.receive)):
+        for kind in (Message, Packet, Signal):  # the methods get these without calling their classes
+            is_record(kind)
     has_internal = defines(model, "internal")
     for applies, name, what in (
         (model.semantic and not model.direct, "receive", "the model has a semantic order and is not direct"),

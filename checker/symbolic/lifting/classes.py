@@ -25,10 +25,12 @@ _TUPLE = collections.namedtuple("_TUPLE", "field")
 _PLAIN = "use a plain NamedTuple, and functions"
 
 
-def is_generated(name: str, member: Any) -> bool:
-    """Return whether `namedtuple` or `dataclass` wrote this member as the method `name`."""
+def is_generated(kind: type, name: str) -> bool:
+    """Return whether `namedtuple` or `dataclass` wrote the method `name`, and for the class that has it."""
+    owner = next(base for base in kind.__mro__ if name in vars(base))
+    member = vars(owner)[name]
     function = member.__func__ if type(member) in (staticmethod, classmethod) else member
-    if not isinstance(function, FunctionType):
+    if not isinstance(function, FunctionType) or function.__qualname__.split(".")[-2:-1] not in ([], [owner.__name__]):
         return False
     code = (inspect.unwrap(function) if name == "__repr__" else function).__code__
     if name == "__new__":
@@ -60,8 +62,8 @@ def is_record(kind: Any) -> bool:
     if type(kind) is not type:
         raise Outside(f"{kind.__name__} has a metaclass", _PLAIN)
     for base in (base for base in kind.__mro__ if base not in (tuple, object)):
-        for name, member in vars(base).items():
-            if (_is_special(name) or name in ("_replace", "_make")) and not is_generated(name, member):
+        for name in vars(base):
+            if (_is_special(name) or name in ("_replace", "_make")) and not is_generated(base, name):
                 raise Outside(f"{kind.__name__} defines {name}", _PLAIN)
     return True
 

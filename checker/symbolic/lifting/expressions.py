@@ -111,8 +111,9 @@ class Expressions(Library):
                     result = self.updated(result, self.dict_of(more))
                 return result
             case ast.Subscript(owner, ast.Slice(lower, upper, None)):
+                whole = self.present(self.value(owner))
                 start, stop = (v.number(self.value(end)) if end else None for end in (lower, upper))
-                return self.sliced(self.present(self.value(owner)), start, stop)
+                return self.sliced(whole, start, stop)
             case ast.Subscript(owner, index):
                 whole = self.present(self.value(owner))
                 if any(whole is kind for kind in (frozenset, set, tuple, list, dict)):
@@ -269,7 +270,7 @@ class Expressions(Library):
             return Method(name, owner)
         if isinstance(owner, Row) and name in field_names(owner.kind):
             return owner.items[field_names(owner.kind).index(name)]
-        if isinstance(owner, Row | Many) and hasattr(owner.kind, name):
+        if isinstance(owner, Row | Many) and any(name in vars(base) for base in owner.kind.__mro__):
             if name == "_replace" or owner.kind in (tuple, list, range, dict, *v.SETS):
                 return Method(name, owner)
             return self._member(inspect.getattr_static(owner.kind, name), owner, owner.kind)

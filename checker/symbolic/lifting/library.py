@@ -18,9 +18,10 @@ from precede.models import Step
 from . import terms as t
 from . import values as v
 from .aggregates import MISSING, Aggregates
+from .caches import require_cacheable
 from .classes import CACHED, FORMATTERS, is_generated, is_record
 from .operators import Slice
-from .preconditions import components, is_string, require_cacheable, require_data, require_hashable, require_one_type
+from .preconditions import components, is_string, require_data, require_hashable, require_one_type
 from .scopes import Once, Spread, lifted
 from .sequences import flattened, nested
 from .shapes import field_names
@@ -141,7 +142,7 @@ class Library(Aggregates):
     def _run_formatters(self, kind: type, value: Value) -> None:
         for name in FORMATTERS:
             method = inspect.getattr_static(kind, name)
-            is_standard = getattr(method, "__objclass__", None) in kind.__mro__ or is_generated(name, method)
+            is_standard = getattr(method, "__objclass__", None) in kind.__mro__ or is_generated(kind, name)
             if not is_standard and not is_string(self.call(method, [value], {})):
                 raise Outside(f"{name} of {kind.__name__} returns no string", "return one")
 
@@ -157,11 +158,11 @@ class Library(Aggregates):
 
     def _default(self, record: Any, name: str) -> Value:
         factory = getattr(getattr(record, "__dataclass_fields__", {}).get(name), "default_factory", None)
-        return (
-            self.call(factory, [], {})
-            if callable(factory)
-            else lifted(inspect.signature(record).parameters[name].default)
-        )
+        if not callable(factory):
+            return lifted(inspect.signature(record).parameters[name].default)
+        if not any(cell.cell_contents is factory for cell in record.__init__.__closure__ or ()):
+            raise Outside(f"the default of {name} in {record.__name__} was replaced", "declare it in the class")
+        return self.call(factory, [], {})
 
     def _filter(self, function: Value, iterable: Value, /) -> Value:
         def passing(item: Value) -> Value:

@@ -108,8 +108,9 @@ def _by_keeping(before: str, loop: ast.For, after: str, scope: Scope) -> ast.For
     """`rest = []; for p in buffer: if ...: ... else: rest.append(p)`, and then `buffer = rest`."""
     rest = before.removesuffix(" = []")
     match loop:
-        case ast.For(ast.Name(p), ast.Name(buffer), [ast.If(_, yes, no)], []) if after == f"{buffer} = {rest}":
+        case ast.For(ast.Name(p), ast.Name(buffer), [ast.If(test, yes, no)], []) if after == f"{buffer} = {rest}":
             is_plain = rest != before and _uses(rest, scope) == 3 and _ignores(loop, [buffer], scope)
+            is_plain = is_plain and p not in scopes.assigned([test])
             for taken, kept in ((yes, no), (no, yes)) if is_plain else ():
                 if list(map(ast.unparse, kept)) == [f"{rest}.append({p})"]:
                     taken.insert(0, _parsed(f"{buffer}.remove({p})", loop))

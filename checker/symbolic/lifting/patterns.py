@@ -48,10 +48,10 @@ def _item(whole: ast.expr, index: int) -> ast.expr:
 
 
 def _is_instance(subject: Any, kind: Any, positional: int, keywords: tuple[str, ...]) -> bool:
-    """Test a class pattern, as code that is executed symbolically. Python raises TypeError for a repeated field."""
+    """Test a class pattern, as code that is executed symbolically. Python raises TypeError for unfit fields."""
     if not isinstance(subject, (kind,)):
         return False
-    assert not positional or isinstance(kind.__match_args__, tuple)
+    assert not positional or (isinstance(kind.__match_args__, tuple) and positional <= len(kind.__match_args__))
     assert not positional or not any(name in kind.__match_args__[:positional] for name in keywords)
     return True
 

@@ -3,13 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import fields
 from itertools import combinations_with_replacement, product
-from types import BuiltinFunctionType, FunctionType
 from typing import Any
-from weakref import WeakKeyDictionary
-
-from precede.models import Model
 
 from . import terms as t
 from . import values as v
@@ -17,9 +12,6 @@ from .scopes import Closure, Once, mutable_depth
 from .terms import Term
 from .texts import Member, Text, words_of
 from .values import SETS, Many, Outside, Row, Value
-
-_cached_arguments: WeakKeyDictionary[Any, dict[object, Row]] = WeakKeyDictionary()
-"""For each cached function, one argument list of each type signature. Like the cache, it outlives a call."""
 
 
 def components(value: Value) -> Iterator[Value]:
@@ -84,21 +76,6 @@ def require_one_type(a: Many, b: Many) -> None:
     for x, y in product(_children(a), _children(b)):
         if confusable(x, y):
             raise Outside(f"{v.noun(x)} may replace an equal value of another type", "give all items or keys one type")
-
-
-def require_cacheable(function: Any, arguments: Row) -> None:
-    """Raise Outside unless a cached function returns for these arguments what it would return without its cache."""
-    for argument in arguments.items:
-        if isinstance(argument, FunctionType | BuiltinFunctionType):
-            continue
-        if not isinstance(argument, Model):
-            require_hashable(argument)
-        elif not vars(argument).keys() <= {field.name for field in fields(argument) if field.compare}:
-            raise Outside("a cache ignores an attribute of the model", "remove the cache, or declare a field")
-    earlier = _cached_arguments.setdefault(function, {})
-    earlier[tuple(getattr(x, "kind", None) or getattr(x, "sort", None) for x in components(arguments))] = arguments
-    if any(confusable(arguments, other) for other in earlier.values()):
-        raise Outside(f"the cache of {function.__name__} may confuse equal values of two types", "remove the cache")
 
 
 def sortable(items: Value) -> Term:

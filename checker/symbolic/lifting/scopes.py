@@ -94,10 +94,15 @@ class Spread(Transient):
 
 
 def own_nodes(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
-    """All nodes, without the insides of local functions and comprehensions."""
+    """Yield the nodes of one scope, with the signatures of local functions and the first iterable of comprehensions."""
     for node in nodes:
         yield node
-        if not isinstance(node, Definition | ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
+        if isinstance(node, Definition):
+            body = node.body if isinstance(node.body, list) else [node.body]
+            yield from own_nodes(child for child in ast.iter_child_nodes(node) if child not in body)
+        elif isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
+            yield from own_nodes([node.generators[0].iter])
+        else:
             yield from own_nodes(ast.iter_child_nodes(node))
 
 
@@ -160,6 +165,8 @@ def lifted(value: Any) -> Value:
     if kind in (tuple, list):
         return Row(kind, tuple(map(lifted, value)))
     if is_record(kind):
+        if extra := getattr(value, "__dict__", {}).keys() - field_names(kind):
+            raise Outside(f"a constant {kind.__name__} has the attribute {min(extra)}", "declare it as a field")
         return Row(kind, tuple(lifted(getattr(value, name)) for name in field_names(kind)))
     if kind in (frozenset, set, dict):
         items = value.items() if kind is dict else value

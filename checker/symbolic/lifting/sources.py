@@ -4,6 +4,7 @@ from __future__ import annotations
 import __future__
 
 import ast
+import builtins
 import linecache
 import warnings
 from collections.abc import Iterator
@@ -21,6 +22,8 @@ Definition = ast.FunctionDef | ast.Lambda
 def definition_of(function: FunctionType) -> Definition:
     """Return the syntax tree of a function. Raises Outside if its source is missing, or has changed since loading."""
     code = function.__code__
+    if function.__builtins__ is not vars(builtins):
+        raise Outside(f"{code.co_name} has built-ins of its own", "define it with `def` in a file")
     linecache.checkcache(code.co_filename)
     source = "".join(linecache.getlines(code.co_filename))
     if source and not _compiles_to(source, code, function.__globals__.get("@pytest_ar")):

@@ -216,6 +216,10 @@ class Statements(Expressions):
                     variables[name] = next((x for _, x in cases if isinstance(x, Outside)), None) or v.first_of(cases)
                 except Outside as error:
                     variables[name] = error.at(self.place)
+        if any(theirs.keys() != variables.keys() for _, (theirs, _) in ends):
+            for value in variables.values():  # `bind` would not notice a change of a variable that is dropped here
+                if isinstance(value, v.Maybe) and isinstance(value.value, scopes.Once):
+                    value.value.spent = True
         self.scope.variables = variables
         self.scope.owned = {name: min(owned.get(name, 0) for _, (_, owned) in ends) for name in variables}
 

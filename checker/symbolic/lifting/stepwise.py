@@ -108,6 +108,8 @@ class Stepwise(MethodRun):
                     cut = _Cut(found, self.load, path.loop_place)
                     handlers.append(cut.lifted(partial(call, path.decisions)))
                     cut.need_no_repeats(path, path.first)
+                    if shape == found.state:
+                        cut.need_storable_start(path)
             self.obligations += path.obligations
             then = handlers[-1][0] if path.loop_place else None
             handler.moves += [replace(move, guard=t.and_(path.guard, move.guard), then=then) for move in path.moves]
@@ -177,6 +179,26 @@ class _Cut:
             if v.is_a(self.fields[home], *v.SETS) and v.is_a(values[at], list, tuple):
                 bag = replace(values[at], kind=tuple, ascending=True)
                 list(shapes.cells(shapes.shape_of(bag), bag, LOCAL, run.need))
+
+    def need_storable_start(self, call: Call) -> None:
+        """Require that the variables enter the loop with values that the state can hold.
+
+        Only for such values is the code after the loop known to store them unchanged: it may drop repeated entries.
+        """
+        stored, entering = list[tuple[t.Term, str]](), list[tuple[t.Term, str]]()
+        list(shapes.cells(self.found.state, _only_move(call).state, STATE, lambda *need: stored.append(need)))
+        list(shapes.cells(self.found.state, self._state_with(call, call.first), STATE, lambda *x: entering.append(x)))
+        for condition, text in entering:
+            if (condition, text) not in stored:
+                call.need(condition, text)
+
+    def _state_with(self, run: Path, values: dict[Place, Value]) -> Value:
+        """Return the state in which each home has the value of its variable."""
+        new = {}
+        for at, home in self.homes.items():
+            value, field = values[at], self.fields[home]
+            new[home] = recast(run.items(value) if v.is_a(value, *v.SETS) and field.kind is tuple else value, field)
+        return with_parts(self.state, new)
 
     def _probe(self, call: Call, node: Loop) -> None:
         carried = call.first
@@ -280,11 +302,7 @@ class _Cut:
         return found
 
     def _move(self, turn: Turn, packets: Many, delivered: Many) -> Move:
-        new = {}
-        for at, home in self.homes.items():
-            value, field = turn.results[at], self.fields[home]
-            new[home] = recast(turn.items(value) if v.is_a(value, *v.SETS) and field.kind is tuple else value, field)
-        move = Move((), turn.guard, with_parts(self.state, new), packets, delivered)
+        move = Move((), turn.guard, self._state_with(turn, turn.results), packets, delivered)
         widen(self.found, [move])
         self.need_no_repeats(turn, turn.results)
         if turn.offered:
