@@ -91,3 +91,8 @@ def _packet(message: MessageId | None, sender: int | None, names: Names) -> str:
     """A packet, with its transmitter where the message does not tell it."""
     from_whom = "" if sender is None or (message and message[0] == sender) else f" from {names.place(sender)}"
     return names.message(message) + from_whom
+
+
+def clarify_quiescence(explanation: str) -> str:
+    """Return an explanation for printing. Stored traces keep a shorter wording, which overlooks further sends."""
+    return explanation.replace("nothing can happen any more", "without a new send, nothing more can happen")

@@ -84,6 +84,7 @@ def from_ours(found: dict[str, Any], model: str | None = None) -> Trace:
     trace = record(
         ModelCalls(loaded, head.bounds), head.bounds, schedule, property=v.property if v else None, witness=witness,
         scenario=scenario, source=head.source,
+        classes=None if '"class": ' in json.dumps(found["states"]) else frozenset(),  # older files name no classes
     )  # fmt: skip
     if v is not None and v.step is not None and trace.violation is not None:
         trace = replace(trace, violation=replace(trace.violation, step=v.step))

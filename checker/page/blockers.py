@@ -167,7 +167,7 @@ def _parts(value: Any) -> list[tuple[Any, Any]]:
 def _in_encoded_order(entries: frozenset[Any], _identity: int) -> list[Any]:
     """Cached for each object, since equal sets may hold entries of different types."""
     encoded = encode(entries)["set"]
-    return sorted(entries, key=lambda entry: encoded.index(encode(entry)))
+    return sorted(entries, key=lambda entry: (encoded.index(encode(entry)), type(entry).__qualname__))
 
 
 def _entries(value: Any, path: Path = ()) -> Iterator[Path]:

@@ -93,7 +93,8 @@ class _Executing:
         names = [*self.calls.model.claims, "CausalOrder", "Delivery", "Integrity"]
         if trace.violation is not None:
             names.append(trace.violation.property)
-        self.found = Execution(Recorder(self.calls, pool), tuple(dict.fromkeys(names)), self.claim)
+        self.classes = trace.stored_classes()
+        self.found = Execution(Recorder(self.calls, pool, self.classes), tuple(dict.fromkeys(names)), self.claim)
         self.wrong: frozenset[str] = frozenset()
         self.pasts: dict[tuple[int, int], Local] = {}
         self.sent: dict[int, Transit] = {}
@@ -112,7 +113,7 @@ class _Executing:
     def done(self) -> Execution | NotExecuted:
         """Take all steps; what asks about the whole run comes after them."""
         for p, recorded in enumerate(self.trace.initial, 1):
-            if not same(encode(self.run.locals[p].state), recorded):
+            if not same(encode(self.run.locals[p].state, classes=self.classes), recorded):
                 return NotExecuted(f"the model of today starts otherwise at process {p}")
             self.pasts[0, p] = self.run.locals[p]
         self._see(None, dict(self.run.locals))
@@ -120,7 +121,7 @@ class _Executing:
         for i, step in enumerate(self.trace.steps):
             before = dict(self.run.locals)
             taken = self.run.apply(step.event)
-            if words := difference(step, record_step(self.calls.model, taken)):
+            if words := difference(step, record_step(self.calls.model, taken, self.classes)):
                 return NotExecuted(f"the model of today does otherwise in step {i + 1}: {printable(words)}")
             self.found.moves.append(self.found.recorder.move(taken, before))
             self.found.pending.append(self.found.recorder.pending(self.run))

@@ -12,7 +12,7 @@ from typing import Any
 
 from precede.models import State
 
-from ..event_text import name
+from ..event_text import clarify_quiescence, name
 from ..history import MessageId
 from ..identity import freeze
 from ..programs.recording import recording_of
@@ -85,7 +85,7 @@ def violation_record(property: str, found: Violation | Witness) -> dict[str, Any
     """What is violated, why, at which process, and by which messages."""
     return {
         "property": property,
-        "explanation": found.explanation,
+        "explanation": clarify_quiescence(found.explanation),
         "process": found.process,
         "message": _name(found.message),
         "before": _name(found.before),
@@ -95,8 +95,8 @@ def violation_record(property: str, found: Violation | Witness) -> dict[str, Any
 class Recorder:
     """Makes the records of the steps that a model takes, with the statements that ran and the reasons for waits."""
 
-    def __init__(self, calls: WatchedCalls, pool: Pool) -> None:
-        self.calls, self.pool = calls, pool
+    def __init__(self, calls: WatchedCalls, pool: Pool, classes: frozenset[str] = frozenset()) -> None:
+        self.calls, self.pool, self.classes = calls, pool, classes
         self._texts = statement_texts(calls.model)
         self._packets: dict[tuple[object, MessageId | None], int] = {}
         self._waits: dict[tuple[State, int], int] = {}
@@ -107,7 +107,7 @@ class Recorder:
         packet = self._packet(taken.taken) if taken.taken else None
         key = taken.event, packet, taken.deliveries, tuple(before[p].key for p, _ in taken.states)
         if key not in self._moves:
-            step = record_step(self.calls.model, taken)
+            step = record_step(self.calls.model, taken, self.classes)
             for transit, recorded in zip(taken.transmitted, step.packets, strict=True):
                 self._packets[freeze(transit.packet), transit.message] = self.pool.packet(recorded)
             sent = next((t.sent for t in taken.transmitted if t.message == step.id), None) if step.is_send else None

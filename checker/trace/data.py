@@ -14,7 +14,7 @@ from ..history import MessageId
 from ..notebook import shown
 from ..programs import Recording
 from ..result import Event, FaultEvent, JointEvent, Schedule
-from .values import Value
+from .values import Value, stored_classes
 
 __all__ = ["MOST_STEPS", "Delivery", "Trace", "TracePacket", "TraceState", "TraceStep", "Violation", "Waiting", "name"]
 
@@ -163,6 +163,11 @@ class Trace:
     def is_of_log(self) -> bool:
         """Whether the run is an excerpt of a log: it has no model, no states and no bounds of its own."""
         return self.source == FROM_LOG
+
+    def stored_classes(self) -> frozenset[str]:
+        """Return the class names that the values of the trace carry. A replay encodes its values with these."""
+        states = [state.state for step in self.steps for state in step.states]
+        return stored_classes([*self.initial, *states, *(p.control for step in self.steps for p in step.packets)])
 
     def label(self, step: TraceStep) -> str:
         """What happens in a step, with the names of the trace: "send order 17 to billing,mail"."""

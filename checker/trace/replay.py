@@ -109,9 +109,9 @@ def reload(trace: Trace, model: str | Program | None = None) -> LoadedModel:
 
 
 def _compare(trace: Trace, run: Run) -> _Comparison:
-    found = _Comparison()
+    found, classes = _Comparison(), trace.stored_classes()
     for process, recorded in enumerate(trace.initial, 1):
-        now = encode(run.locals[process].state)
+        now = encode(run.locals[process].state, classes=classes)
         if not same(now, recorded):
             found.differs(0, f"the initial state of process {process}: {between(recorded, now)}")
     property = trace.violation.property if trace.violation else ""
@@ -133,7 +133,7 @@ def _compare(trace: Trace, run: Run) -> _Comparison:
             found.broken = broken_at_end(run, property) if number == trace.violated_after else None
         if trace.loop is not None and number >= trace.loop:
             found.loop.see(run, taken if number > trace.loop else None)
-        found.differs(number, difference(old, record_step(run.calls.model, taken)))
+        found.differs(number, difference(old, record_step(run.calls.model, taken, classes)))
     return found
 
 

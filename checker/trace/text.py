@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from ..bounds import Bounds
 from ..errors import UsageError
-from ..event_text import NUMBERS, Names, name
+from ..event_text import NUMBERS, Names, clarify_quiescence, name
 from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
 from .journeys import in_transit_at_end
 from .values import Value, differences, printable, show_fields, show_named
@@ -59,7 +59,7 @@ def heading(trace: Trace) -> list[str]:
     if trace.scenario is not None:
         lines.append(f"scenario {printable(trace.scenario[0])}")
     if trace.violation:
-        lines.append(f"violates {printable(trace.violation.property)}: {printable(trace.violation.explanation)}")
+        lines.append(f"violates {printable(trace.violation.property)}: {_explanation(trace.violation)}")
     lines.append(f"{plural(len(trace.steps), 'step')}, found by {printable(trace.source)}, {printable(trace.tool)}")
     return lines
 
@@ -175,7 +175,11 @@ def _ending(trace: Trace) -> list[str]:
 
 
 def _violated(violation: Violation) -> str:
-    return f"Here {printable(violation.property)} is violated: {printable(violation.explanation)}"
+    return f"Here {printable(violation.property)} is violated: {_explanation(violation)}"
+
+
+def _explanation(violation: Violation) -> str:
+    return printable(clarify_quiescence(violation.explanation))
 
 
 def loop_in_words(trace: Trace) -> str:

@@ -3,15 +3,19 @@
 Encoding: integers, texts, truth values and None are themselves; a named tuple or dataclass is an object with its
 field names; a tuple is a list; a set is {"set": [...]}, sorted; a mapping is {"map": [[key, value], ...]}, sorted; an
 enumeration member is its name; an integer beyond 2^53 is {"int": "0x..."}, so that any reader of JSON keeps it exact.
+Where the classes of one trace would look alike, their values are {"class": name, ...fields} or {"class": name,
+"value": ...}.
 """
 
 from __future__ import annotations
 
 import json
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Set
 from dataclasses import fields, is_dataclass
 from enum import Enum
-from math import isfinite
+from math import copysign, isfinite
+from types import NoneType
 from typing import Any
 
 from ..calls.values import DEEPEST
@@ -23,12 +27,25 @@ Value = Any
 """An encoded value: None, bool, int, float, str, list of values, or dict from str to values."""
 
 LARGEST_INT = 2**53
+CLASS = "class"
+"""The key of a class name. It is a keyword of Python, so no field has this name."""
+_PLAIN = (NoneType, bool, int, tuple, frozenset, str, float)
 
 
-def encode(value: object, depth: int = 0) -> Value:
-    """Encode a value of a model. Raises ModelError for a value that is nested deeper than `DEEPEST`."""
+def encode(value: object, depth: int = 0, classes: Set[str] = frozenset()) -> Value:
+    """Encode a value of a model, with the class names in `classes`.
+
+    Raises ModelError for a value that is nested deeper than `DEEPEST`.
+    """
     if depth > DEEPEST:
         raise ModelError(f"a state or packet is nested deeper than {DEEPEST} levels and cannot be written to a trace")
+    encoded = _encode_content(value, depth, classes)
+    if not classes or (name := _class_name(type(value))) not in classes:
+        return encoded
+    return {CLASS: name, **({"value": encoded} if _fields(value) is None else encoded or {})}
+
+
+def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
     if isinstance(value, Enum):
         return value.name
     if value is None or isinstance(value, bool | float):
@@ -40,18 +57,76 @@ def encode(value: object, depth: int = 0) -> Value:
     if isinstance(value, Node | Body):
         return _of_json(value.shown())
     if isinstance(value, Set):
-        return {"set": sorted((encode(v, depth + 1) for v in value), key=_order)}
+        return {"set": _encode_sorted(value, depth + 1, classes)}
     if isinstance(value, Mapping):
-        pairs = ([encode(k, depth + 1), encode(v, depth + 1)] for k, v in value.items())
-        return {"map": sorted(pairs, key=_order)}
+        return {"map": _encode_sorted(value.items(), depth, classes)}
+    if (named := _fields(value)) is not None and (named or not isinstance(value, tuple)):
+        return {name: encode(v, depth + 1, classes) for name, v in named.items()}
     if isinstance(value, tuple | list):
-        names = getattr(value, "_fields", None)
-        if names:
-            return {name: encode(v, depth + 1) for name, v in zip(names, value, strict=True)}
-        return [encode(v, depth + 1) for v in value]
-    if is_dataclass(value) and not isinstance(value, type):
-        return {f.name: encode(getattr(value, f.name), depth + 1) for f in fields(value)}
+        return [encode(v, depth + 1, classes) for v in value]
     return {"text": _stable_repr(value)}
+
+
+def _encode_sorted(items: Iterable[object], depth: int, classes: Set[str]) -> list[Value]:
+    """Encode the items of a set. Class names only break ties, so that they do not move an item."""
+    if not classes:
+        return sorted((encode(item, depth) for item in items), key=_order)
+    pairs = ([encode(item, depth), encode(item, depth, classes)] for item in items)
+    return [named for _, named in sorted(pairs, key=_order)]
+
+
+def _fields(value: Any) -> dict[str, Any] | None:
+    """Return the fields of a named tuple or dataclass by name; None for any other value."""
+    if isinstance(value, Enum):
+        return None
+    if isinstance(value, tuple) and hasattr(value, "_fields"):
+        return dict(zip(value._fields, value, strict=True))
+    if is_dataclass(value) and not isinstance(value, type | Set | Mapping):
+        return {f.name: getattr(value, f.name) for f in fields(value)}
+    return None
+
+
+def _class_name(kind: type) -> str:
+    return kind.__qualname__.rpartition("<locals>.")[2]
+
+
+def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
+    """Return the names that `encode` needs to tell apart the classes in these states and control information.
+
+    Classes are ambiguous if they have the same field names, or if two of their values are shown by the same text.
+    Precede's own classes are never named, nor is the first of `_PLAIN` among those that look alike.
+    """
+    alike: defaultdict[object, set[type]] = defaultdict(set)
+    level, depth = list(values), 0
+    while level:
+        inner: list[object] = []
+        for value in {id(value): value for value in level}.values():
+            encoded, named = encode(value, depth), _fields(value)
+            if named:
+                alike[tuple(named)].add(type(value))
+            if depth or not named:  # an outermost record is shown with its field names
+                is_whole = isinstance(encoded, float) and encoded.is_integer()  # most readers of JSON take 1.0 for 1
+                alike[show(int(encoded) if is_whole else encoded)].add(type(value))
+            if named:
+                inner += named.values()
+            elif isinstance(value, tuple | list | Set | Mapping):
+                inner += value.items() if isinstance(value, Mapping) else value
+        level, depth = inner, depth + 1
+    found = set()
+    for kinds in alike.values():
+        if len(kinds) > 1:
+            found |= kinds - {next((kind for kind in _PLAIN if kind in kinds), None)}
+    return frozenset(_class_name(kind) for kind in found if not kind.__module__.startswith("precede."))
+
+
+def stored_classes(value: Value) -> frozenset[str]:
+    """Return the class names in an encoded value."""
+    parts = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    return frozenset([value[CLASS]] if _has_class(value) else ()).union(*map(stored_classes, parts))
+
+
+def _has_class(value: Value) -> bool:
+    return isinstance(value, dict) and next(iter(value), None) == CLASS and isinstance(value[CLASS], str)
 
 
 def _of_json(value: Any, depth: int = 0) -> Value:
@@ -72,6 +147,9 @@ def show(value: Value) -> str:
     """An encoded value on one line, in the papers' notation: (1,2,{3,4}); safe to print."""
     if isinstance(value, list):
         return f"({_joined(value)})"
+    if _has_class(value):
+        name, *parts = value.values()
+        return f"{printable(name)}({_joined(parts)})"
     if isinstance(value, dict):
         if (special := _special(value)) is not None:
             return special
@@ -177,7 +255,7 @@ def _order(value: Value) -> tuple[Any, ...]:
     if isinstance(value, int):
         return (2, value)
     if isinstance(value, float):
-        return (3, value)
+        return (3, value, copysign(1, value))
     if isinstance(value, str):
         return (4, value)
     if isinstance(value, list):

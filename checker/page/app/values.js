@@ -16,6 +16,7 @@ export function show(value) {
   if (kind === "set") return `{${joined(value.set)}}`;
   if (kind === "map") return `{${value.map.map(([key, item]) => `${show(key)}: ${show(item)}`).join(", ")}}`;
   if (kind === "text") return Object.values(value)[0];
+  if (Object.keys(value)[0] === "class" && typeof value.class === "string") return `${value.class}(${joined(Object.values(value).slice(1))})`;
   return `(${joined(Object.values(value))})`;
 }
 
@@ -41,6 +42,7 @@ export function render(value, marks = {}) {
 export function partAt(value, path) {
   let [name, part] = ["", value];
   for (const key of path) {
+    if (typeof key === "number" && part.class) part = part.value;
     if (kindOf(part) === "set") return { name, part: part.set[key], isEntry: true };
     name += typeof key === "number" ? `[${notation.index(key)}]` : name ? `.${key}` : key;
     part = part[key];
