@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from .event_text import clarify_quiescence
 from .exploration import examine
 from .progress import Progress
 from .properties import with_statement
@@ -63,7 +64,9 @@ class Answer:
         if worst is not None and worst.witness is not None and trace is not None:
             from .trace.text import show_run
 
-            explanation = with_statement(worst.name, trace.names.reworded(worst.witness.explanation))
+            explanation = with_statement(
+                worst.name, clarify_quiescence(trace.names.reworded(worst.witness.explanation))
+            )
             yield f"\nthe {counterexample_text(self.result)}, to {worst.name}: {explanation}\n"
             yield show_run(trace, differences=True)
 

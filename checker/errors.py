@@ -46,6 +46,10 @@ class ModelError(PrecedeError):
     exit_code = 75
 
 
+class ImpureModel(ModelError):
+    """A model's answers depend on more than its arguments: on hidden state, chance, or the order of a set."""
+
+
 class PropertyError(PrecedeError):
     """A property raised, or returned something that is not a truth value, while it was evaluated."""
 

@@ -54,7 +54,12 @@ def examine(question: Question, on_progress: Callable[[Progress], None] | None =
     """
     program = question.calls.program
     if program is None:
-        return require_finished_scenario(question, _searched(question, on_progress), on_progress)
+        try:
+            return require_finished_scenario(question, _searched(question, on_progress), on_progress)
+        except UsageError as error:
+            if question.search.assume_symmetry and str(error).startswith("--symmetry"):
+                raise UsageError(f"--assume-{str(error).removeprefix('--')}") from None
+            raise
     with program:
         result = require_finished_scenario(question, _searched_short_runs_first(question, on_progress), on_progress)
         return confirmed(result, question, program)

@@ -11,6 +11,7 @@ forms are unambiguous. Forms refer to classes by object identity, and are valid 
 from __future__ import annotations
 
 import struct
+import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from enum import Enum
@@ -136,6 +137,14 @@ def shape_of(kind: type) -> Shape:
     return _shapes.get(kind) or _shapes.setdefault(kind, _derive_shape(kind))
 
 
+def is_library_value(kind: type) -> bool:
+    """Return whether a class of the standard library says by `__reduce__` what its values consist of.
+
+    Their attributes are private, and may be caches that fill later, as those of a path do.
+    """
+    return kind.__module__.partition(".")[0] in sys.stdlib_module_names and kind.__reduce__ is not object.__reduce__
+
+
 def slots_of(kind: type) -> dict[str, Any]:
     """Return the descriptors of the slots of a class and its bases, by name."""
     members = (item for base in reversed(kind.__mro__) if "__slots__" in vars(base) for item in vars(base).items())
@@ -174,7 +183,7 @@ def _derive_shape(kind: type) -> Shape:
     if kind is object or issubclass(kind, Enum | type | FunctionType | ModuleType):
         return _REFERENCE
     base: Any = next(base for base in kind.__mro__ if base in _CONTENTS or _is_extension(base))
-    if base not in _CONTENTS:
+    if base not in _CONTENTS or (base is object and is_library_value(kind)):
         return Shape(kind, _reduce, _rebuild, is_mutable=True)
     contents, arguments = _CONTENTS[base]
     is_mutable = base.__hash__ is None

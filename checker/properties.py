@@ -15,6 +15,7 @@ from typing import Any
 from precede.models import Model, Packet, Signal
 from precede.models.catalog import CATALOG
 
+from .calls.set_order import DEPENDS_ON_ORDER, REBUILT, REVERSED, UNCHANGED, SetOrder, orders_to_try
 from .calls.values import a
 from .errors import PropertyError, SpecificationError, UsageError
 from .loading.user_code import calls_user_code, line_in, listed, one_line, prints_to_stderr, raise_if_stop, run_file
@@ -35,6 +36,7 @@ KINDS = {
     "global": ("model", "states", "deliveries", "pasts"),
 }
 """What a property of each kind may ask for by the names of its parameters."""
+_MODEL_VALUES = frozenset({"state", "states", "packet", "before", "event", "after"})
 
 
 @dataclass(frozen=True)
@@ -230,7 +232,32 @@ def _own(spec: str, where: str, function: Callable[..., Any]) -> UserProperty:
         raise SpecificationError(f"{where} is not a plain function: write `def {name}(state, past)`, or see the README")
     kind, needs = _kind(spec, function)
     words = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
-    return UserProperty(spec, kind, needs, _guarded(spec, function), words=words, function=function)
+    return UserProperty(
+        spec, kind, needs, _test_set_orders(spec, _guarded(spec, function)), words=words, function=function
+    )
+
+
+def _test_set_orders(spec: str, judge: Callable[..., bool]) -> Callable[..., bool]:
+    """Wrap a property so that it raises PropertyError if it depends on the order of a set in a state or packet."""
+    numbers = count(1)
+
+    def repeat(values: dict[str, Any], order: SetOrder) -> bool | None:
+        try:
+            return judge(**{name: order.apply(v) if name in _MODEL_VALUES else v for name, v in values.items()})
+        except PropertyError:
+            return None
+
+    def tested(**values: Any) -> bool:
+        answer = judge(**values)
+        if all(REVERSED.apply(v) is v for name, v in values.items() if name in _MODEL_VALUES):
+            return answer
+        if any(repeat(values, order) != answer for order in orders_to_try(next(numbers))) and (
+            repeat(values, UNCHANGED) == answer or repeat(values, REBUILT[0]) != repeat(values, REBUILT[1])
+        ):
+            raise PropertyError(f"property {spec} {DEPENDS_ON_ORDER}")
+        return answer
+
+    return tested
 
 
 def _kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[str]]:

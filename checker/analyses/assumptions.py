@@ -26,6 +26,7 @@ from ..question import BY_STATES, Question
 from ..report import STYLES, aligned
 from ..result import Result
 from ..stop_reason import raise_if_interrupted
+from ..vacuity import add_sending
 from ..version import TOOL
 
 KEPT = Path(__file__).parents[1] / "assumptions.json"
@@ -78,8 +79,8 @@ class Cell:
     """One model under one switch: holds | violated (safety) | stuck (Delivery) | not applicable | incomplete.
 
     `property` is the violated one and `trace_length` the steps of its counterexample; a safety property goes before
-    Delivery, and `note` names what else is violated or undecided, or why there is no verdict. `loop`: the
-    counterexample is a run that goes on for ever, not a stuck state.
+    Delivery, and `note` names what else is violated or undecided, why there is no verdict, or the warnings about
+    blocked senders where all hold. `loop`: the counterexample is a run that goes on for ever, not a stuck state.
     """
 
     model: str
@@ -214,7 +215,11 @@ def compute(
 
 def _explored(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress], None]) -> Result:
     limits = Limits(states=MOST_STATES)
-    result = examine(Question(ModelCalls(loaded, bound), bound, JUDGED, search=BY_STATES, limits=limits), on_progress)
+    question = Question(ModelCalls(loaded, bound), bound, JUDGED, search=BY_STATES, limits=limits)
+    result = examine(question, on_progress)
+    if result.verdict == "holds":
+        result = add_sending(question, result, on_progress)
+        raise_if_interrupted(result.sending.stopped if result.sending else None)
     raise_if_interrupted(result.stopped)
     return result
 
@@ -228,7 +233,7 @@ def cell_of(model: str, switch: str, result: Result) -> Cell:
             return Cell(model, switch, "not applicable", bound, note=NOTHING_SENT)
         if result.verdict == "incomplete":
             return Cell(model, switch, "incomplete", bound, note=result.stopped or "")
-        return Cell(model, switch, "holds", bound)
+        return Cell(model, switch, "holds", bound, note="; ".join(result.sending.warnings if result.sending else ()))
     worst = min(violated, key=lambda p: (p.name == "Delivery", p.trace_length))
     notes = [f"also {p.name}, by {p.trace_length} steps" for p in violated if p is not worst]
     undecided = [p.name for p in result.properties if p.verdict == "incomplete"]
@@ -247,7 +252,18 @@ def table_lines(table: Table) -> list[Text]:
         verdicts = [_styled(cells.get(switch)) for switch in SWITCHES]
         made_for = cells["crash"].bound.channel if "crash" in cells else ""
         rows.append([model, made_for, _sends(cells.values()), *verdicts])
-    return [*aligned(rows), Text(), *(Text(f"  {line}") for line in LEGEND)]
+    return [*aligned(rows), *_warnings(table), Text(), *(Text(f"  {line}") for line in LEGEND)]
+
+
+def _warnings(table: Table) -> Iterator[Text]:
+    """Yield a line for each model and warning, with the columns in which the properties hold despite it."""
+    columns: dict[tuple[str, str], list[str]] = {}
+    heads = dict(zip(SWITCHES, HEADS, strict=True))
+    for cell in table.ordered():
+        if cell.verdict == "holds" and cell.note:
+            columns.setdefault((cell.model, cell.note.partition(": ")[0]), []).append(heads[cell.switch])
+    for (model, warning), names in columns.items():
+        yield Text(f"warning: {model} ({', '.join(names)}): {warning}", style="yellow")
 
 
 def _sends(cells: Iterable[Cell]) -> str:

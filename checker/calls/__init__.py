@@ -14,7 +14,7 @@ from typing import Any
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 
 from ..bounds import Bounds
-from ..errors import ModelError, Stop, UsageError
+from ..errors import ImpureModel, ModelError, Stop, UsageError
 from ..identity import freeze, identical
 from ..incarnations import tag_message
 from ..loading import LoadedModel
@@ -23,15 +23,12 @@ from ..programs import Program
 from ..result import LabelCount
 from .contract import MOST_ALTERNATIVES, Contract
 from .hidden_state import Call, HiddenState
-from .set_order import CANONICAL, REBUILT, REVERSED, ROTATED, UNCHANGED, SetOrder, behaviour_of
+from .set_order import CANONICAL, DEPENDS_ON_ORDER, REBUILT, REVERSED, UNCHANGED, SetOrder, behaviour_of, orders_to_try
 from .values import defect, is_plain
 
 FIRST_CALLS = 250
 SAMPLED = 1024
 """After FIRST_CALLS, one in this many calls of a built-in model is checked in full. A user's model always is."""
-
-ROTATED_CALLS, ROTATED_SAMPLE = 500, 64
-"""Sets are reversed in every call. The other orders are tried in the first calls with sets, then in a sample."""
 
 STEPPING = ("send", "receive", "signal", "internal", "joint")
 """The methods that answer with alternatives."""
@@ -267,8 +264,7 @@ class ModelCalls(Contract):
         """Raise ModelError if the behaviour depends on the order of a set; else return the answer to use."""
         self._calls_with_sets = count = self._calls_with_sets + 1
         answer, rule = call.answer, self.channel_rule
-        is_sampled = count <= ROTATED_CALLS or count % ROTATED_SAMPLE == 0
-        for order in (REVERSED, *ROTATED, *REBUILT) if is_sampled else (REVERSED,):
+        for order in orders_to_try(count):
             with suppress(ModelError):
                 again = self._repeat(call, order)
                 if again is call.answer:
@@ -283,9 +279,9 @@ class ModelCalls(Contract):
                 return call.answer
             if self._hidden and self._hidden.find_dependent_call(call):
                 raise self._impure(call.method)
-            raise self._broken(
-                f"{call.method} depends on the iteration order of a set, which may differ between equal sets: use "
-                "sorted(...) or min(...), keep the items in a tuple, or give one alternative for each choice"
+            raise ImpureModel(
+                f"{self._name}.{call.method} {DEPENDS_ON_ORDER}, keep the items in a tuple, or give one alternative "
+                "for each choice"
             )
         return answer
 
@@ -308,10 +304,10 @@ class ModelCalls(Contract):
     def _impure(self, method: str) -> ModelError:
         """Return the error for two answers to one call, and reset the model's variables for a later check."""
         if self._hidden is None or not (paths := self._hidden.initial.changed_paths()):
-            return self._broken(f"{method} gave two answers to the same call: {CAUSES}")
+            return ImpureModel(f"{self._name}.{method} gave two answers to the same call: {CAUSES}")
         self._hidden.initial.restore()
-        return self._broken(
-            f"{method} gave two answers to the same call: the model keeps state outside its state, in "
+        return ImpureModel(
+            f"{self._name}.{method} gave two answers to the same call: the model keeps state outside its state, in "
             f"{listed(paths, 3)}; move it into the state that start and each Step return"
         )
 

@@ -120,7 +120,8 @@ class Contract:
             copies = receivers.count(d)
             if copies != 1:
                 many = "no packet" if copies == 0 else f"{copies} packets"
-                raise self._broken(f"send transmits {many} to destination {d}: give one packet per destination")
+                hint = "" if copies else "; a model that transmits later, or through others, must set direct = False"
+                raise self._broken(f"send transmits {many} to destination {d}: give one packet per destination{hint}")
 
     def _receives(self, answer: Any, state: State, packet: Packet) -> tuple[Step, ...]:
         if answer is None:

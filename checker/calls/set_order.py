@@ -14,6 +14,13 @@ from ..identity import ATOMS, freeze, identified_as_frozenset, shape_of
 MAX_CACHED = 1 << 15
 """The cache of copies is emptied when it has this many entries."""
 
+ROTATED_CALLS, ROTATED_SAMPLE = 500, 64
+"""Sets are reversed in every call. The other orders are tried in the first calls with sets, then in a sample."""
+
+DEPENDS_ON_ORDER = (
+    "depends on the iteration order of a set, which may differ between equal sets: use sorted(...) or min(...)"
+)
+
 _OPERATIONS = (
     "__and__", "__or__", "__sub__", "__xor__", "__rand__", "__ror__", "__rsub__", "__rxor__", "copy", "difference",
     "intersection", "symmetric_difference", "union",
@@ -86,6 +93,11 @@ CANONICAL = SetOrder(lambda items: frozenset(sorted(items, key=hash)))
 """Plain frozensets whose order does not depend on how they were built."""
 REBUILT = (SetOrder(frozenset), SetOrder(lambda items: frozenset(items[::-1])))
 """Plain frozensets with the items inserted in either order. They iterate differently only where hashes collide."""
+
+
+def orders_to_try(number: int) -> tuple[SetOrder, ...]:
+    """Return the orders with which to repeat a call that has sets in its arguments; `number` counts such calls."""
+    return (REVERSED, *ROTATED, *REBUILT) if number <= ROTATED_CALLS or number % ROTATED_SAMPLE == 0 else (REVERSED,)
 
 
 def behaviour_of(answer: Any, channel: str) -> Hashable:

@@ -9,7 +9,7 @@ from functools import cache
 from types import NoneType
 from typing import Any
 
-from ..identity import slots_of
+from ..identity import is_library_value, slots_of
 from ..loading.user_code import raise_if_stop
 
 DEEPEST = 50
@@ -76,6 +76,8 @@ def a(value: Any) -> str:
 
 def _parts(value: Any) -> list[Any]:
     """The values of an object's fields, attributes and slots."""
+    if is_library_value(type(value)):
+        return []
     if is_dataclass(value) and not isinstance(value, type):
         return [getattr(value, f.name) for f in fields(value)]
     slots = [name for kind in type(value).__mro__ for name in _slots(kind)]

@@ -263,7 +263,8 @@ ASSUMPTIONS = Format(
         "cells[].property": "the violated property, or null; CausalOrder and Integrity go before Delivery",
         "cells[].trace_length": "steps of its counterexample, or null",
         "cells[].loop": "whether the counterexample is a run that goes on for ever",
-        "cells[].note": "what else is violated or undecided, or why there is no verdict; may be empty",
+        "cells[].note": "what else is violated or undecided, why there is no verdict, or, where all holds, the "
+        "warnings about blocked senders; may be empty",
     },
 )
 

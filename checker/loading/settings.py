@@ -24,6 +24,11 @@ def select_settings(name: str, model: type[Model], chosen: Sequence[str]) -> dic
         if key not in parameters:
             near = get_close_matches(key, parameters, 1, 0.5)
             having = f"{name} has {', '.join(parameters)}" if parameters else f"{name} has no parameters"
+            if not parameters and not model.__module__.startswith("precede."):
+                having += (
+                    f'; declare one in a @dataclass(frozen=True) class as `{key}: int = parameter(1, "its meaning")`, '
+                    "with `parameter` from precede.models"
+                )
             raise UsageError(f"--set {text}: {f'did you mean {near[0]}?' if near else having}")
         field, _ = parameters[key]
         if isinstance(field.default, int):

@@ -158,7 +158,10 @@ def test_what_the_steps_of_rst_are_needed_for() -> None:
     assert lengths(found["d1"]) == {"CausalOrder": 3}
     assert lengths(found["d3"]) == {"Delivery": 3, "NoNeedlessDelay": 3}
     assert lengths(found["d5"]) == {"CausalOrder": 4}
-    assert found["s1"].note == "RST.send transmits no packet to destination 2: give one packet per destination"
+    assert found["s1"].note == (
+        "RST.send transmits no packet to destination 2: give one packet per destination; a model that transmits later, "
+        "or through others, must set direct = False"
+    )
     assert "delivered has no value before it" in found["d2"].note
 
 

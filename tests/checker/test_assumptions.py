@@ -294,3 +294,12 @@ def test_wrong_uses_end_before_anything_is_computed(monkeypatch, tmp_path, capsy
     assert run(["assumptions", *arguments]) == code
     assert capsys.readouterr().err.count("\n") == 1
     assert [path.name for path in tmp_path.iterdir()] == ["pyproject.toml"]
+
+
+def test_a_cell_that_holds_warns_of_a_blocked_sender(monkeypatch):
+    monkeypatch.setattr(assumptions, "SWITCHES", {"crash": SWITCHES["crash"]})
+    (cell,) = compute("synchronous")
+    monkeypatch.undo()
+    assert cell.verdict == "holds" and cell == read_table(KEPT).of("synchronous")["crash"]
+    lines = map(str, table_lines(Table({("synchronous", "crash"): cell})))
+    assert "warning: synchronous (crash): a sender can be blocked for ever (SendProgress)" in lines

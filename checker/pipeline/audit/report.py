@@ -105,6 +105,9 @@ def lines_of(audited: Audited) -> Iterable[Text]:
     """The answer, the summary table, the details of each execution, and what was read."""
     yield Text(headline(audited), style={VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(audited.exit_code, "green"))
     yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in further_doubts(audited)[:SHOWN])
+    if unread := [note.removeprefix("left out: ") for note in audited.notes if note.startswith("left out: ")]:
+        more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""
+        yield Text(printable(f"not read: {unread[0][:300]}{more}"), style="yellow")
     documents = ranked(audited)[:SHOWN]
     rows: list[list[Any]] = [[*row_of(d)[:-1], Text(row_of(d)[-1], style=STYLES[d["verdict"]])] for d in documents]
     if rows:

@@ -18,6 +18,7 @@ from ...programs.model import LiveProgram, Program
 from ...report import aligned
 from ...result import JobResult
 from .outcome import figures
+from .purity import require_pure
 from .workload import Workload, draw
 
 COUNTS = ("causal_order_violations", "duplicates", "never_delivered")
@@ -90,6 +91,7 @@ def simulated_often(
 
     Counts are added up, and means are averaged over the runs. After Ctrl-C the figure `runs` is smaller than asked for.
     """
+    require_pure(loaded, load)
     rows: dict[int, dict[str, Any]] = {}
     model = loaded.model
     live = LiveProgram(model.command, answer_limit=model.answer_limit) if isinstance(model, Program) else None

@@ -17,6 +17,7 @@ from ....loading import LoadedModel
 from ....loading.digest import digest_of
 from ....loading.user_code import one_line, prints_to_stderr
 from ....version import TOOL
+from ..purity import require_pure
 from ..statistics import Row
 from ..workload import Workload, draw
 from .costs import costs, measured_messages, moments
@@ -77,6 +78,8 @@ def rows_of(tasks: Sequence[Task], folder: Path, on_text: Callable[[str], None])
 
     A user's model is always run again, because it may depend on files whose changes we cannot see.
     """
+    for task in {task.name: task for task in tasks}.values():
+        require_pure(task.loaded, task.load)
     missing = []
     for task in tasks:
         figures = _kept(_file_of(task, folder)) if task.loaded.built_in else None
