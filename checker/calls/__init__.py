@@ -54,12 +54,12 @@ class ModelCalls(Contract):
         self._no_marks = bytes(len(self._marks))
         self._left: dict[bytes, int] = {}
         self._number = 0
+        self._calls_with_sets = 0
+        self._hidden: HiddenState | None = None
         if bounds.self_addressed != "forbidden" and not self._allows_own():
             raise UsageError(_forbids_own(loaded, bounds))
         if bounds.losses:
             self.model = self._for_losses()
-        self._calls_with_sets = 0
-        self._hidden: HiddenState | None = None
 
     def _for_losses(self) -> Model:
         model = self._evaluate("for_losses", (self.bounds.losses,))
