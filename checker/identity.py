@@ -142,7 +142,8 @@ def is_library_value(kind: type) -> bool:
 
     Their attributes are private, and may be caches that fill later, as those of a path do.
     """
-    return kind.__module__.partition(".")[0] in sys.stdlib_module_names and kind.__reduce__ is not object.__reduce__
+    is_library = kind.__module__.partition(".")[0] in sys.stdlib_module_names
+    return is_library and any("__reduce__" in vars(base) for base in kind.__mro__[:-1])
 
 
 def slots_of(kind: type) -> dict[str, Any]:

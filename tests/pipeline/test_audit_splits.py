@@ -8,6 +8,7 @@ import pyarrow as pa
 import pytest
 from pyarrow import parquet
 
+from precede.checker.cli import run
 from precede.checker.pipeline.audit import running, splits
 from precede.checker.pipeline.audit.report import document_of
 from precede.checker.pipeline.audit.sources import Reading, find_logs, read_log
