@@ -10,6 +10,8 @@ import pytest
 
 from cpython_comparison import compare_function, compare_model, load
 from precede.checker.loading import load_model
+from precede.checker.question import ask
+from precede.checker.symbolic.induction.stated import fact_of
 from precede.checker.symbolic.lifting import terms as f
 from precede.checker.symbolic.lifting.algorithm import CONTROL, NUMBER, lift
 from precede.checker.symbolic.lifting.looping import lift_with_loops
@@ -228,3 +230,16 @@ while more:
  buffer = rest"""
     with pytest.raises(Outside, match="changes both in this loop and around it"):
         lift_with_loops(model_with_list("", loop, "tuple(sorted(buffer))"), "multicast")
+
+
+@pytest.mark.parametrize(("answer", "message"), [
+    ("max(state.V) < 2**32 or 'too large'", "may return a value of varying type"),
+    ("isinstance(past, tuple)", "the type of a Past is tested"),
+    ("past.to(1, x=1) is None", "gets keywords"),
+    ("any(a != b and a.past == b.past for a in past.sent for b in past.sent)", "the past of a message is compared"),
+    ("len({before for _, before, _, _ in past.sent}) > 1", "the past of a message is hashed"),
+])  # fmt: skip
+def test_a_property_whose_formula_would_differ_from_its_check_is_refused(answer, message):
+    question = ask("bss", properties=[load(f"def wanted(state, past): return {answer}").wanted])
+    with pytest.raises(Outside, match=rf"line 1: .*{message}"):
+        fact_of(question.properties[-1], question.calls.model, lift(question.calls.model))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Callable
 
 from precede.models import Model
@@ -39,7 +40,11 @@ CUTS = {STATE: OF_STATE, CONTROL: OF_COPY}
 
 class Past:
     """The kind of a lifted `history.Past`. Its items are the holder, or None within a Sent; and its count for each
-    process."""
+    process. Once it is taken out of a Sent, it has `DELIVERIES` as a third item."""
+
+
+DELIVERIES = v.Opaque("the past of a message")
+"""Stands for what is not translated of such a past, so that comparing or hashing it is refused."""
 
 
 def facts_where(test: Callable[[Term, Term, Term], Term]) -> Many:
@@ -55,11 +60,15 @@ class WithPasts(Interpreter):
         """The past of a state, or of a copy."""
         return Row(Past, (holder, v.vector(tuple, CUTS[holder].known)))
 
+    def _value(self, node: ast.expr) -> Value:
+        found = super()._value(node)
+        return Row(Past, (*found.items[:2], DELIVERIES)) if v.is_a(found, Past) and not found.items[0] else found
+
     def attribute(self, owner: Value, name: str) -> Value:
         """owner.name."""
         if not v.is_a(owner, Past):
             return super().attribute(owner, name)
-        holder, counts = owner.items
+        holder, counts, *_ = owner.items
         if name == "sent":
             k, t = f.fresh(PROCESS), f.fresh(INT)
             before = Row(Past, (None, v.vector(tuple, lambda q: CLOCK(k, t, q))))
@@ -73,9 +82,9 @@ class WithPasts(Interpreter):
 
     def method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
         """value.name(*args, **keywords)."""
-        if not v.is_a(value, Past) or len(args) != (name != "required"):
+        if not v.is_a(value, Past) or keywords or len(args) != (name != "required"):
             return super().method(value, name, args, keywords)
-        holder, counts = value.items
+        holder, counts, *_ = value.items
         if name == "required":
             return facts_where(CUTS[holder].required)
         addressed = facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, counts.at(k))))
@@ -104,6 +113,9 @@ def fact_of(wanted: UserProperty, model: Model, algorithm: Algorithm | Protocol,
             _require_no_relays(algorithm)
         bound = {name: lifted(value) for name, value in keywords.items()}
         answer = run.call(function, list(map(lifted, args)), bound | {name: given[name] for name in wanted.needs})
+        returned = answer.value if isinstance(answer, v.Maybe) else answer  # None counts as false
+        if not isinstance(returned, Term) or returned.sort != f.BOOL:
+            raise Outside(f"{wanted.name} may return {v.noun(answer)}", "let every path return True or False")
         return run.fact(holder, v.truth(answer), wanted.name)
 
 

@@ -57,7 +57,7 @@ class WithWeakPasts(WithPasts):
 
     def method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
         """value.name(*args, **keywords)."""
-        if not v.is_a(value, Past) or len(args) != 1:
+        if not v.is_a(value, Past) or keywords or len(args) != 1:
             return super().method(value, name, args, keywords)
         counts, pairs, _ = value.items
         if name == "to":

@@ -267,7 +267,7 @@ class Library(Aggregates):
                 return t.ite(value.test, self._isinstance(value.value, classes), self._isinstance(None, classes))
             if isinstance(value, Term):
                 return t.constant(issubclass(bool if value.sort == t.BOOL else int, kinds))
-            if isinstance(value, Row | Many) and value.kind not in (object, v.Mixed, v.Keys):
+            if v.is_a(value, tuple, list, range, dict, *SETS) or (isinstance(value, Row) and is_record(value.kind)):
                 return t.constant(issubclass(value.kind, kinds))
         raise Outside(f"the type of {v.noun(value)} is tested")
 
