@@ -7,7 +7,7 @@ import pytest
 from click.shell_completion import ShellComplete
 
 from precede.checker.cli import cli, run
-from precede.checker.cli.overview import GROUPS, OPTION_GROUPS
+from precede.checker.cli.help_pages import COMMAND_GROUPS, OPTION_GROUPS
 from precede.models.catalog import CLASSES
 
 MEASURED = re.compile(r'"\w*(seconds|memory|factor)\w*": [\d.e-]+|"explanation": .*')
@@ -78,7 +78,7 @@ def test_claims_and_readings_are_decided_together(capsys):
 
 
 def test_the_help_lists_every_visible_command_in_one_group(capsys):
-    grouped = [name for commands in GROUPS.values() for name in commands]
+    grouped = [name for commands in COMMAND_GROUPS.values() for name in commands]
     assert sorted(grouped) == sorted(name for name, command in cli.commands.items() if not command.hidden)
     assert re.findall(r"^  ([a-z]+)  +[A-Z]", said("--help", capsys)[1], re.MULTILINE) == grouped
 

@@ -160,8 +160,8 @@ def test_the_time_limit_ends_a_model_that_never_starts(ending, capsys, engine):
 
 
 IMPATIENT = """
-from precede.checker.cli import main, survivor
-survivor.PATIENCE = survivor.MORE_PATIENCE = 0.5
+from precede.checker.cli import main, supervisor
+supervisor.PING_TIMEOUT = supervisor.PING_TIMEOUT_AFTER_LIMIT = 0.5
 main()
 """
 

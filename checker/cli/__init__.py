@@ -1,4 +1,4 @@
-"""The command line: the thinnest layer. Every error becomes one line and an exit code here, and nowhere else."""
+"""The command line: commands parse options and print. Here every error becomes one line and an exit code."""
 
 from __future__ import annotations
 
@@ -24,22 +24,20 @@ from .assumptions import assumptions
 from .audit import audit
 from .bench import bench
 from .check import ALIASES, check
-from .claims import claims
+from .claims import claims, findings, readings
 from .compare import compare
 from .demo import demo
 from .explore import explore
-from .findings import findings
 from .growth import growth
-from .listing import list_models
+from .help_pages import GroupedCommands
+from .list_models import list_models
 from .minimal import minimal
-from .overview import GroupedCommands
 from .programs import node
 from .prove import prove
 from .query import query
-from .readings import readings
 from .step import step
 from .study import study
-from .survivor import go_on_in_child, tell
+from .supervisor import fork_supervised, report_exit_code
 from .teach import teach
 from .tlc import tlc
 from .trace import trace
@@ -54,7 +52,7 @@ Exit codes:
   11       violated: a stuck state (Delivery)
   12       violated: any other property
   13       violated: a fair cycle without delivery
-  3        incomplete: the search was stopped without a violation, or there was nothing to judge
+  3        incomplete: the search was stopped without a violation, or there was nothing to check
   2        the command was used in a wrong way
   75, 76   a model or program (75) or a property (76) broke its contract, raised or ended
   150, 151 a model, property or specification cannot be loaded; impossible bounds
@@ -84,7 +82,7 @@ for command in (
 
 
 def run(arguments: Sequence[str] | None = None) -> int:
-    """Run one command and return its exit code; what went wrong is one line on standard error."""
+    """Run one command and return its exit code; an error becomes one line on standard error."""
     try:
         code = cli.main(arguments, prog_name="precede", standalone_mode=False)
         _flush_stdout()
@@ -93,11 +91,11 @@ def run(arguments: Sequence[str] | None = None) -> int:
         click.echo(error.format_message(), err=True)
         return USAGE
     except click.UsageError as error:
-        return _fail(f"{error.format_message()} {_help_of(error)}", USAGE)
+        return _fail(f"{error.format_message()} {_suggest_help(error)}", USAGE)
     except click.ClickException as error:
         return _fail(error.format_message(), USAGE)
     except UnknownReading as error:
-        return _fail(_question_of(error) or str(error), error.exit_code)
+        return _fail(_suggest_claims_command(error) or str(error), error.exit_code)
     except PrecedeError as error:
         return _fail(str(error), error.exit_code)
     except (KeyboardInterrupt, click.Abort, Stop):
@@ -120,7 +118,7 @@ def run(arguments: Sequence[str] | None = None) -> int:
         return _fail(f"{what}; raise an Exception, or better none", ModelError.exit_code)
 
 
-RARELY = (50_000, 20, 100)
+GC_THRESHOLDS = (50_000, 20, 100)
 """Garbage collector thresholds.
 
 Our objects live long and rarely form cycles; the defaults cost a fifth of a short check.
@@ -128,19 +126,19 @@ Our objects live long and rarely form cycles; the defaults cost a fifth of a sho
 
 
 def main() -> None:
-    """The console command `precede`. A request to terminate ends it as Ctrl-C does, so that no child outlives it."""
+    """Run the console command `precede`. SIGTERM ends it as Ctrl-C does, so that no child process outlives it."""
     for number in signals("SIGINT", "SIGTERM", "SIGHUP"):
         if signal.getsignal(number) in (signal.SIG_DFL, signal.default_int_handler):
             signal.signal(number, _interrupt)
-    before_first_file.append(go_on_in_child)
+    before_first_file.append(fork_supervised)
     notice_handlers.append(_print_notice)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
-    gc.set_threshold(*RARELY)
+    gc.set_threshold(*GC_THRESHOLDS)
     warnings.showwarning = lambda message, *_, **__: click.echo(f"precede: {message}", err=True)
     code = run()
-    tell(code)
+    report_exit_code(code)
     gc.freeze()  # the last collection of the interpreter would go through all that was found
     sys.exit(code)
 
@@ -169,8 +167,8 @@ def _fail(message: str, code: int) -> int:
     return code
 
 
-def _question_of(error: UnknownReading) -> str | None:
-    """A hint for an id that is a question of the registry, but not a reading that --reading can select."""
+def _suggest_claims_command(error: UnknownReading) -> str | None:
+    """Return a hint for an id that names a row of the registry, but no reading that --reading can select."""
     from ..verdicts.loading import load_registry
 
     if any(re.fullmatch(rf"{re.escape(error.id)}(?!\d).*", row.id) for row in load_registry()):
@@ -178,7 +176,7 @@ def _question_of(error: UnknownReading) -> str | None:
     return None
 
 
-def _help_of(error: click.UsageError) -> str:
+def _suggest_help(error: click.UsageError) -> str:
     return f"(`{error.ctx.command_path} --help` lists the options)" if error.ctx else ""
 
 
@@ -188,5 +186,5 @@ def _flush_stdout() -> None:
 
 
 def _silence_stdout() -> None:
-    """Let the interpreter's own last flush of standard output go nowhere."""
+    """Redirect standard output to the null device, so that the interpreter's last flush cannot fail."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

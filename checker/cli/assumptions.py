@@ -1,4 +1,4 @@
-"""`precede assumptions`: which algorithm needs which assumption."""
+"""`precede assumptions`: the table of the channels and faults that each algorithm tolerates."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import click
 from ..errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from ..files import probe, write_text
 from . import completion
-from .options import STDOUT, apply_options, json_option, probe_targets, write_json
+from .options import STDOUT, apply_options, console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
     from ..analyses.assumptions import Table
@@ -47,13 +47,13 @@ def assumptions(
             raise UsageError(f"--json and --write name the same file, {target}")
     from ..analyses.assumptions import KEPT, Table, read_table
 
-    kept = read_table(KEPT)
+    stored = read_table(KEPT)
     written = read_table(target) if target is not None and target.exists() else Table()
-    anew = check or target is not None or sends is not None
-    shown, interrupted = collect(models, Table() if anew else kept, sends)
-    differences = shown.differences(kept) if check else None
+    recompute = check or target is not None or sends is not None
+    shown, interrupted = _collect_cells(models, Table() if recompute else stored, sends)
+    differences = shown.differences(stored) if check else None
     try:
-        report(shown, differences, interrupted, json_target == STDOUT, shown.strange_to(kept))
+        _print_table(shown, differences, interrupted, json_target, shown.strange_to(stored))
     finally:
         write_json(json_target, shown.as_json(differences))
         if target is not None:
@@ -63,8 +63,8 @@ def assumptions(
     return VIOLATED if differences else INCOMPLETE if interrupted else HOLDS
 
 
-def collect(models: Sequence[str], kept: Table, sends: int | None) -> tuple[Table, bool]:
-    """The models' cells, computed where `kept` lacks them, and whether Ctrl-C interrupted the work."""
+def _collect_cells(models: Sequence[str], stored: Table, sends: int | None) -> tuple[Table, bool]:
+    """Return the models' cells, computed where `stored` lacks them, and whether Ctrl-C interrupted the work."""
     from precede.models.catalog import CATALOG
 
     from ..analyses.assumptions import Table, compute
@@ -82,8 +82,8 @@ def collect(models: Sequence[str], kept: Table, sends: int | None) -> tuple[Tabl
         line.text(STARTING)
         try:
             for name in models or CATALOG:
-                table.put(kept.of(name).values())
-                if not kept.of(name):
+                table.put(stored.of(name).values())
+                if not stored.of(name):
                     for cell in compute(name, sends, show):
                         table.put([cell])
         except KeyboardInterrupt:
@@ -91,22 +91,20 @@ def collect(models: Sequence[str], kept: Table, sends: int | None) -> tuple[Tabl
     return table, False
 
 
-def report(
-    table: Table, differences: list[str] | None, interrupted: bool, quiet: bool, strange: Sequence[str] = ()
+def _print_table(
+    table: Table, differences: list[str] | None, interrupted: bool, json_target: str | None, uncompared: Sequence[str]
 ) -> None:
-    """Print the table and its differences from the stored one. `strange` lists models that are not compared."""
+    """Print the table and its differences from the stored one. That table lacks the `uncompared` models."""
     from ..analyses.assumptions import table_lines
-    from ..report import console
 
-    out = console()
-    out.quiet = quiet
+    out = console_for(json_target)
     for line in table_lines(table):
         out.print(line)
     if differences is not None:
-        compared = sum(model not in strange for model, _ in table.cells)
+        compared = sum(model not in uncompared for model, _ in table.cells)
         counted = f"{len(differences)} of {compared} computed cells differ from the stored table"
         out.print(f"\n{': '.join(filter(None, (counted, ', '.join(differences))))}" if compared else "")
-        for model in strange:
+        for model in uncompared:
             out.print(f"{model} is not compared: the stored table has only built-in models", markup=False)
     if interrupted:
         out.print("\nincomplete: interrupted; empty and missing cells were not computed")

@@ -1,4 +1,4 @@
-"""`precede bench`: precede, TLC and SPIN, side by side."""
+"""`precede bench`: time precede, TLC and SPIN on the same problem."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from ..bounds import DESTS, Bounds
 from ..errors import EnvironmentProblem, UsageError
 from . import completion
 from .growth import growth
-from .modes import hand_over, only_in
-from .options import STDOUT, json_option, probe_targets, write_json
+from .modes import forward_to, refuse_outside
+from .options import console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
     from ..analyses.benchmark import Measurement
 
 
-OF_RANGE = ("rounds", "channel", "readings", "engines", "time_limit")
+RANGE_OPTIONS = ("rounds", "channel", "readings", "engines", "time_limit")
 
 
-@click.command(params=[option for option in growth.params if option.name in OF_RANGE])
+@click.command(params=[option for option in growth.params if option.name in RANGE_OPTIONS])
 @click.argument("models", nargs=-1, metavar="[MODEL]...", shell_complete=completion.models)
 @click.option("--processes", type=int, default=3, show_default=True, metavar="N", help="Number of processes.")
-@click.option("--sends", "wanted", default="5", show_default=True, metavar="T|FROM..TO",
+@click.option("--sends", "sends_text", default="5", show_default=True, metavar="T|FROM..TO",
               help="The most sends in a run, or a range such as 1..5 to see how the time grows.")  # fmt: skip
 @click.option(
     "--dests",
@@ -38,10 +38,10 @@ OF_RANGE = ("rounds", "channel", "readings", "engines", "time_limit")
               help="Compare only with this tool.  [default: TLC, and SPIN where it is installed]")  # fmt: skip
 @json_option
 def bench(
-    models: tuple[str, ...], processes: int, wanted: str, dests: str | None, workers: int, json_target: str | None,
-    against: tuple[str, ...], **of_range: object,
+    models: tuple[str, ...], processes: int, sends_text: str, dests: str | None, workers: int, json_target: str | None,
+    against: tuple[str, ...], **range_options: object,
 ) -> int:  # fmt: skip
-    """Time precede, TLC and SPIN on the same question, or the engines on growing bounds.
+    """Time precede, TLC and SPIN on the same problem, or the engines on growing bounds.
 
     MODEL is one or several built-in names; ks when none is given. At the default bound TLC takes many minutes for each.
     SPIN needs gcc, and is measured for ks and rst.
@@ -49,17 +49,17 @@ def bench(
     With a range of sends, each engine explores one model at each bound, until it exceeds the time limit. The options
     --rounds, --channel, --reading, --engine and --time-limit need a range.
     """
-    if ends := re.fullmatch(r"([1-9][0-9]{0,8})(?:\.\.|-|:)([0-9]{1,9})", wanted):
+    if ends := re.fullmatch(r"([1-9][0-9]{0,8})(?:\.\.|-|:)([0-9]{1,9})", sends_text):
         first, last = int(ends[1]), int(ends[2])
         if len(models) > 1 or first > last:
-            raise UsageError(f"--sends {wanted}: a range goes from fewer sends to more, and takes one model")
+            raise UsageError(f"--sends {sends_text}: a range goes from fewer sends to more, and takes one model")
         model = models[0] if models else "ks"
-        return hand_over(growth, "a range of sends", ("models", "wanted"), model=model, first=first, sends=last)
-    only_in("a range of sends, such as --sends 1..5", *of_range)
+        return forward_to(growth, "a range of sends", ("models", "sends_text"), model=model, first=first, sends=last)
+    refuse_outside("a range of sends, such as --sends 1..5", *range_options)
     try:
-        sends = int(wanted)
+        sends = int(sends_text)
     except ValueError:
-        raise UsageError(f"--sends {wanted}: write a number such as 5, or a range such as 1..5") from None
+        raise UsageError(f"--sends {sends_text}: write a number such as 5, or a range such as 1..5") from None
     probe_targets(json_target)
     from ..analyses import spin
     from ..analyses.benchmark import measure_precede, measure_tlc
@@ -69,59 +69,62 @@ def bench(
     from ..tlc import require_counterpart, require_specification
 
     models = models or ("ks",)
-    made = [load_model(model) for model in models]
-    channel = common_channel(*made)
-    bounds = Bounds(processes=processes, sends=sends, dests=dests or common_load(*made), channel=channel)
+    loaded_models = [load_model(model) for model in models]
+    channel = common_channel(*loaded_models)
+    bounds = Bounds(processes=processes, sends=sends, dests=dests or common_load(*loaded_models), channel=channel)
     with_tlc = not against or "tlc" in against
-    for loaded in made if with_tlc else ():
+    for loaded in loaded_models if with_tlc else ():
         require_specification(loaded.name, ())
         require_counterpart(loaded.name, loaded.readings, bounds)
-    with_spin, notes = models_for_spin(models, bounds, against)
+    with_spin, notes = _select_spin_models(models, bounds, against)
     measurements: list[Measurement] = []
     try:
         with ProgressLine() as progress:
             for model in models:
                 progress.text(f"precede check {model}")
-                ours = measure_precede(model, bounds)
-                measurements.append(ours)
+                measurement = measure_precede(model, bounds)
+                measurements.append(measurement)
                 if with_tlc:
                     measurements.append(measure_tlc(model, bounds, workers, progress))
                 if model in with_spin:
                     progress.text(f"SPIN on {model}")
-                    measurements.append(spin.measure_spin(ours, bounds))
+                    measurements.append(spin.measure_spin(measurement, bounds))
     finally:  # what was measured before an interrupt or a failure is not lost
         if measurements:
-            report(measurements, bounds, json_target, notes)
+            _print_measurements(measurements, bounds, json_target, notes)
     return 0
 
 
-def models_for_spin(models: tuple[str, ...], bounds: Bounds, against: tuple[str, ...]) -> tuple[list[str], list[str]]:
-    """The models on which SPIN is measured, and a note on each other one.
+def _select_spin_models(
+    models: tuple[str, ...], bounds: Bounds, against: tuple[str, ...]
+) -> tuple[list[str], list[str]]:
+    """Return the models that SPIN can be measured on, and a note on each other model.
 
-    With `--against spin` a model is not left out: that raises UsageError or EnvironmentProblem.
+    With `--against spin`, such another model raises UsageError or EnvironmentProblem.
     """
     from ..analyses import spin
 
     measured, notes = [], []
     for model in models if not against or "spin" in against else ():
-        unfit = spin.why_not(model, bounds)
-        reason = unfit or spin.missing_program()
+        unsupported = spin.why_not(model, bounds)
+        reason = unsupported or spin.missing_program()
         if reason is None:
             measured.append(model)
         elif against:
-            raise (UsageError if unfit else EnvironmentProblem)(f"--against spin: {reason}")
+            raise (UsageError if unsupported else EnvironmentProblem)(f"--against spin: {reason}")
         else:
             notes.append(f"SPIN was not measured for {model}: {reason}")
     return measured, notes
 
 
-def report(measurements: list[Measurement], bounds: Bounds, json_target: str | None, notes: list[str]) -> None:
-    """Print the table, unless JSON has standard output to itself, and write the JSON."""
+def _print_measurements(
+    measurements: list[Measurement], bounds: Bounds, json_target: str | None, notes: list[str]
+) -> None:
+    """Print the table, unless JSON goes to standard output, and write the JSON."""
     from ..analyses.benchmark import as_json, machine, table
-    from ..report import aligned, assumptions, console
+    from ..report import aligned, assumptions
 
-    out = console()
-    out.quiet = json_target == STDOUT
+    out = console_for(json_target)
     try:
         out.print(f"{assumptions(bounds)}; {', '.join(f'{key} {value}' for key, value in machine().items())}\n")
         for line in aligned(table(measurements), right=range(2, 9)):

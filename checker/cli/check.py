@@ -12,8 +12,8 @@ from ..api.model_check import CheckOptions, Engine, SearchOrder, run_check
 from ..progress import ProgressLine
 from ..question import DEFAULT_RUNS, DEFAULT_STEPS, SENDS_BEFORE_SILENCE
 from .answer_output import report
+from .help_pages import GroupedOptions
 from .options import apply_options, json_option, limit_options, probe_targets, question_options, trace_option
-from .overview import GroupedOptions
 from .programs import program_options
 
 check_options = apply_options(

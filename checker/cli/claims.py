@@ -1,16 +1,38 @@
-"""`precede claims`: every claim of the papers, decided live."""
+"""`precede claims`: decide the papers' claims and readings from the evidence in the registry.
+
+`readings` and `findings` are hidden names for two of its modes.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..errors import HOLDS, UsageError
-from .findings import findings
-from .modes import hand_over, only_in, typed
-from .verdicts import decide, verdict_options
+from ..errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
+from ..files import write_text
+from .modes import forward_to, given_parameters, refuse_outside
+from .options import apply_options, console_for, json_option, probe_folder, probe_targets, write_json
+
+if TYPE_CHECKING:
+    from rich.console import Console
+
+    from ..verdicts import Decided, Row, Session
+    from ..verdicts.reporting import Difference
+
+verdict_options = apply_options(
+    click.argument("ids", nargs=-1, metavar="[ID]..."),
+    click.option("--check", is_flag=True, help="Compare with the registry; exit code 12 on any difference."),
+    click.option("--quick", is_flag=True, help="Run only the quick searches and proofs."),
+    click.option("--list", "only_list", is_flag=True, help="List the registered verdicts, and decide nothing."),
+    click.option("--witnesses", "folder", type=click.Path(path_type=Path), metavar="FOLDER",
+                 help="Write the run that refutes each refuted row into this folder: ID.json, ID.txt, ID.svg."),
+    click.option("--keep", type=click.Path(path_type=Path), metavar="FILE",
+                 help="Store results in this file and reuse those in it, for example to resume after Ctrl-C."),
+    json_option,
+)  # fmt: skip
 
 
 @click.command()
@@ -38,21 +60,149 @@ def claims(
     if pages is not None:
         return _write_pages(pages)
     if as_page:
-        return hand_over(findings, "--findings", ("as_page",))
-    only_in("--findings", "output")
+        return forward_to(findings, "--findings", ("as_page",))
+    refuse_outside("--findings", "output")
     kinds = {"claims" if id.upper().partition("-")[0] in ("C", "") else "readings" for id in ids}
     if only_readings:
         kinds.add("readings")
-    return decide("all" if both or len(kinds) == 2 else next(iter(kinds), "claims"), ids, **options)
+    return _decide("all" if both or len(kinds) == 2 else next(iter(kinds), "claims"), ids, **options)
+
+
+@click.command(hidden=True)
+@verdict_options
+def readings(**options: Any) -> int:
+    """Run `precede claims --readings`."""
+    return _decide("readings", **options)
+
+
+@click.command(hidden=True)
+@click.option("-o", "--output", type=click.Path(path_type=Path), metavar="FILE",
+              help="Write the page into this file.  [default: standard output]")  # fmt: skip
+def findings(output: Path | None) -> int:
+    """Print the verdicts on all claims and readings, and the main findings, as one Markdown page.
+
+    The page shows the registered verdicts. `precede claims --all --check` decides them again.
+    """
+    from ..verdicts.findings import page
+    from .evidence import build_task
+
+    if output is None:
+        click.echo(page(build_task), nl=False)
+    else:
+        write_text(output, page(build_task))
+    return HOLDS
 
 
 def _write_pages(folder: Path) -> int:
     from ..verdicts import load_registry
     from ..verdicts.paper_pages import write_pages
-    from .evidence import task_of
+    from .evidence import build_task
 
-    if set(typed()) != {"pages"}:
+    if set(given_parameters()) != {"pages"}:
         raise UsageError("--pages writes all pages; it takes no ID and no other option")
-    written = write_pages(folder, load_registry(), task_of)
+    written = write_pages(folder, load_registry(), build_task)
     click.echo(f"{len(written)} pages written; start with {written[0]}")
     return HOLDS
+
+
+def _decide(
+    kind: str, ids: tuple[str, ...], check: bool, quick: bool, only_list: bool, folder: Path | None, keep: Path | None,
+    json_target: str | None,
+) -> int:  # fmt: skip
+    """Decide the named rows of the registry, print the verdicts, and return the exit code."""
+    from ..verdicts import Session, load_registry, select_rows
+    from ..verdicts.keeping import Kept
+    from .evidence import build_task
+
+    probe_targets(json_target)
+    probe_folder(folder, "--witnesses", "witness.json")
+    registry = load_registry()
+    rows = select_rows([row for row in registry if kind in ("all", "claims" if row.is_claim else "readings")], ids)
+    out = console_for(json_target)
+    if only_list:
+        _print_registry(rows, out)
+        return HOLDS
+    kept = Kept(keep) if keep is not None else None
+    session = Session(rows, quick=quick, kept=kept, also=() if ids or kept is None else registry,
+                      side_by_side=folder is None, task_of=build_task)  # fmt: skip
+    found, interrupted = _run_session(session)
+    differences = [(f.row.id, *d) for f in found for d in f.differences()] if check else None
+    code = VIOLATED if differences else INCOMPLETE if interrupted else HOLDS
+    witnesses: dict[str, str] = {}
+    try:
+        _print_verdicts(found, len(rows), differences, interrupted, in_full=bool(ids) and len(rows) <= 30, out=out)
+        if session.taken_over:
+            out.print(f"{session.taken_over:,} of {session.runs:,} runs were taken from {keep}", soft_wrap=True)
+        if folder is not None:
+            witnesses = _write_counterexamples(found, folder, out)
+    finally:
+        from ..verdicts.reporting import as_json
+
+        document = as_json(kind, found, differences, quick=quick, complete=not interrupted, code=code,
+                           witnesses=witnesses)  # fmt: skip
+        write_json(json_target, document)
+    return code
+
+
+def _run_session(session: Session) -> tuple[list[Decided], bool]:
+    """Return the decided rows, and whether Ctrl-C ended the session early."""
+    from ..progress import STARTING, ProgressLine
+    from ..verdicts.tools import SEEDS, Tools
+
+    found: list[Decided] = []
+    with ProgressLine() as progress:
+        progress.text(STARTING)
+        session.tools = Tools(progress.text, seeds=1 if session.quick else SEEDS)
+        try:
+            for one in session.decide():
+                found.append(one)
+        except KeyboardInterrupt:
+            return found, True
+    return found, False
+
+
+def _print_registry(rows: Sequence[Row], out: Console) -> None:
+    """Print the expected verdict of each row."""
+    from ..report import aligned
+    from ..verdicts.reporting import styled
+
+    for line in aligned([[row.id, row.about, styled(row.verdict), row.statement] for row in rows]):
+        out.print(line)
+
+
+def _print_verdicts(
+    found: Sequence[Decided], total: int, differences: Sequence[Difference] | None, interrupted: bool, *,
+    in_full: bool, out: Console,
+) -> None:  # fmt: skip
+    """Print the verdict on each row, and the differences from the registry."""
+    from ..engine.limits import counted
+    from ..report import aligned
+    from ..verdicts.reporting import details, table
+
+    if in_full:
+        for one in found:
+            for text in details(one):
+                out.print(text, markup=False)
+            out.print()
+    for line in aligned(table(found), right=(3, 5)):
+        out.print(line)
+    if differences is not None:
+        rows, differing = counted(len(found), "row"), counted(len(differences), "difference")
+        out.print(f"\n{rows}, {differing} from the registry")
+        for id, field, expected, text in differences:
+            out.print(f"  {id}, {field}: expected {expected}, found {text}", markup=False)
+    if interrupted:
+        out.print(f"\nincomplete: interrupted; {len(found)} of {total} rows were decided")
+
+
+def _write_counterexamples(found: Sequence[Decided], folder: Path, out: Console) -> dict[str, str]:
+    """Write the counterexample to each refuted row, and return the paths by the row's id."""
+    from ..verdicts.showing import write_witness
+
+    written = {}
+    for one in found:
+        file = write_witness(one, folder)
+        if file is not None:
+            written[one.row.id] = str(file)
+    out.print(f"\n{len(written)} refuting runs written to {folder}")
+    return written

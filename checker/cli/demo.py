@@ -1,4 +1,4 @@
-"""`precede demo`: what the laboratory does, on correct algorithms and a broken one."""
+"""`precede demo`: a tour of precede on correct algorithms and a broken one."""
 
 from __future__ import annotations
 
@@ -6,9 +6,7 @@ from pathlib import Path
 
 import click
 
-from ..errors import EnvironmentProblem
-from ..files import probe
-from .options import STDOUT, json_option, probe_targets, write_json
+from .options import console_for, json_option, probe_folder, probe_targets, write_json
 
 
 @click.command()
@@ -16,22 +14,16 @@ from .options import STDOUT, json_option, probe_targets, write_json
               help="Where the trace, the drawing and the page go.  [default: here]")  # fmt: skip
 @json_option
 def demo(into: Path, json_target: str | None) -> int:
-    """Check three algorithms, show a bug in a broken one, and confirm a result with TLC."""
+    """Check three algorithms, show a bug in a broken one, and confirm a result with TLC if Java is installed."""
     probe_targets(json_target)
-    if not into.is_dir():
-        raise EnvironmentProblem(f"--into {into}: there is no such folder")
-
     from ..demo import DRAWING_FILE, PAGE_FILE, TRACE_FILE, demonstrate
     from ..progress import STARTING, ProgressLine
-    from ..report import console
 
-    for name in (TRACE_FILE, DRAWING_FILE, PAGE_FILE):
-        probe(into / name, "--into")
-    out = console()
-    out.quiet = json_target == STDOUT
+    probe_folder(into, "--into", TRACE_FILE, DRAWING_FILE, PAGE_FILE)
+    out = console_for(json_target)
     with ProgressLine() as progress:
         progress.text(STARTING)
-        code, found = demonstrate(into, out.print, progress)
+        code, document = demonstrate(into, out.print, progress)
     out.print(f"\nTo step through the run that went wrong, open this page in a browser: {into / PAGE_FILE}")
-    write_json(json_target, found)
+    write_json(json_target, document)
     return code

@@ -1,4 +1,7 @@
-"""Turns a command line in the registry into a task, using the parser of that command."""
+"""Parses the evidence of the claims registry into tasks.
+
+A piece of evidence is a command line of precede, so the parser of that command reads it.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ..question import ask
 from ..api.model_check import CheckOptions
 from ..engine import Limits
 from ..errors import ConfigurationError, PrecedeError
@@ -21,42 +25,29 @@ from ..verdicts.tools import Task
 from .check import ALIASES, parse_check
 from .minimal import build_minimal_problem, minimal
 
-if TYPE_CHECKING:
-    from ..question import Question
-
 PACKAGE = Path(__file__).parent.parent.parent
 """The folder above `checker`. Relative paths in the registry start here."""
 
-_KNOWN: dict[tuple[object, ...], Task] = {}
+_cached_tasks: dict[tuple[object, ...], Task] = {}
 
 
-def task_of(row: Row, evidence: Evidence) -> Task:
-    """The task for a piece of evidence; equal command lines share one task.
+def build_task(row: Row, evidence: Evidence) -> Task:
+    """Return the task for a piece of evidence; equal command lines share one task.
 
     Raises ConfigurationError, naming the row, if the command line is invalid.
     """
-    words = evidence.run, evidence.against, tuple(evidence.expect) if evidence.engine == "prove" else ()
+    key = evidence.run, evidence.against, tuple(evidence.expect) if evidence.engine == "prove" else ()
     try:
-        if words not in _KNOWN:
-            _KNOWN[words] = TASKS[evidence.engine](evidence)
-        return _KNOWN[words]
+        if key not in _cached_tasks:
+            _cached_tasks[key] = BUILDERS[evidence.engine](evidence)
+        return _cached_tasks[key]
     except (click.ClickException, PrecedeError) as error:
         text = error.format_message() if isinstance(error, click.ClickException) else str(error)
         raise ConfigurationError(f"{row.id}, `{evidence.run}`: {text}") from None
 
 
-def _options(command: click.Command, words: list[str]) -> dict[str, Any]:
+def _parse(command: click.Command, words: list[str]) -> dict[str, Any]:
     return dict(command.make_context(command.name, list(words)).params)
-
-
-def _question(given: dict[str, Any]) -> Question:
-    from ..question import ask
-
-    return ask(**{name: given[name] for name in inspect.signature(ask).parameters if name in given})
-
-
-def _limits(given: dict[str, Any]) -> Limits:
-    return Limits(given["max_states"], given["time_limit"], given["memory_limit"])
 
 
 def _parse_check(words: list[str], name: str = "check") -> CheckOptions:
@@ -68,11 +59,11 @@ def _parse_check(words: list[str], name: str = "check") -> CheckOptions:
     return options if options.scenario is None else replace(options, scenario=PACKAGE / options.scenario)
 
 
-def _check(evidence: Evidence) -> Task:
+def _build_check(evidence: Evidence) -> Task:
     return check_task(_parse_check(evidence.arguments, evidence.engine))
 
 
-def _behaviour(evidence: Evidence) -> Task:
+def _build_behaviour(evidence: Evidence) -> Task:
     options = _parse_check(evidence.arguments)
     other = replace(options, readings=()) if evidence.against is None else _parse_check(evidence.against.split())
     problems = options.build_problem(), other.build_problem()
@@ -80,35 +71,36 @@ def _behaviour(evidence: Evidence) -> Task:
     return Behaviour(*problems)
 
 
-def _compare(evidence: Evidence) -> Task:
+def _build_compare(evidence: Evidence) -> Task:
     from ..analyses.comparison import common_channel, common_load
     from ..loading import load_model
     from .compare import compare
 
-    given = _options(compare, evidence.arguments)
-    a = load_model(given["a"], given["readings_a"], given["settings_a"])
-    b = load_model(given["b"], given["readings_b"], given["settings_b"])
-    asked = {**given, "model": given["a"], "readings": given["readings_a"], "settings": given["settings_a"]}
-    asked["dests"] = given["dests"] or (None if given["groups"] else common_load(a, b))
-    asked["channel"] = given["channel"] or common_channel(a, b)
-    asked |= {"duplicates": 0, "losses": 0, "crashes": 0, "restarts": 0, "properties": ()}
-    return Compare(_question(asked), (a, b), _limits(given))
+    values = _parse(compare, evidence.arguments)
+    a, b = (load_model(values[side], values[f"readings_{side}"], values[f"settings_{side}"]) for side in "ab")
+    problem = ask(
+        values["a"], values["processes"], values["sends"], values["sends_per_process"],
+        values["dests"] or (None if values["groups"] else common_load(a, b)), values["groups"],
+        values["channel"] or common_channel(a, b), values["self_addressed"], settings=values["settings_a"],
+        readings=values["readings_a"],
+    )  # fmt: skip
+    return Compare(problem, (a, b), Limits(values["max_states"], values["time_limit"], values["memory_limit"]))
 
 
-def _prove(evidence: Evidence) -> Task:
+def _build_prove(evidence: Evidence) -> Task:
     require_claims(tuple(evidence.expect))
     return Prove(tuple(evidence.expect))
 
 
-def _minimal(evidence: Evidence) -> Task:
-    values = _options(minimal, evidence.arguments)
+def _build_minimal(evidence: Evidence) -> Task:
+    values = _parse(minimal, evidence.arguments)
     problem = build_minimal_problem(
         **{k: values[k] for k in ("model", "processes", "sends", "dests", "settings", "readings")}
     )
     return SmallestSets(problem.calls, problem.bounds, values["more"], values["sample"], values["seed"])
 
 
-def _tlc(evidence: Evidence) -> Task:
+def _build_tlc(evidence: Evidence) -> Task:
     words = [word for word in evidence.arguments if word != "--all"]
     if len(words) != 1:
         raise click.UsageError("write `tlc --all RUN` with one run of tla/manifest.toml")
@@ -117,24 +109,24 @@ def _tlc(evidence: Evidence) -> Task:
     return task
 
 
-def _study(evidence: Evidence) -> Task:
+def _build_study(evidence: Evidence) -> Task:
     from .study import study
 
     name, *words = evidence.arguments
     command = study.commands.get(name)
     if command is None:
         raise click.UsageError(f"no study is called {name}")
-    given = _options(command, [*words, "--out", "DIR"] if "--out" not in words else words)
-    full = given["full"]
-    return Study(name, given["scale"] or (1.0 if full else 0.02), given["seeds"] or (5 if full else 3))
+    values = _parse(command, [*words, "--out", "DIR"] if "--out" not in words else words)
+    full = values["full"]
+    return Study(name, values["scale"] or (1.0 if full else 0.02), values["seeds"] or (5 if full else 3))
 
 
-TASKS: dict[str, Callable[[Evidence], Task]] = {
-    **dict.fromkeys(("check", "silence", *ALIASES), _check),
-    "behaviour": _behaviour,
-    "compare": _compare,
-    "prove": _prove,
-    "minimal": _minimal,
-    "tlc": _tlc,
-    "study": _study,
+BUILDERS: dict[str, Callable[[Evidence], Task]] = {
+    **dict.fromkeys(("check", "silence", *ALIASES), _build_check),
+    "behaviour": _build_behaviour,
+    "compare": _build_compare,
+    "prove": _build_prove,
+    "minimal": _build_minimal,
+    "tlc": _build_tlc,
+    "study": _build_study,
 }

@@ -1,4 +1,4 @@
-"""`precede growth`: what is explored, and the time it takes, against the bound."""
+"""`precede growth`, the hidden command behind `bench --sends FROM..TO`: states and time as the bound grows."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import click
 from ..bounds import CHANNELS, DESTS, Bounds
 from ..errors import HOLDS, UsageError
 from . import completion
-from .options import STDOUT, Seconds, json_option, probe_targets, write_json
+from .options import Seconds, console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
     from ..analyses.growth import Row
@@ -19,51 +19,21 @@ if TYPE_CHECKING:
 @click.argument("model", shell_complete=completion.models)
 @click.option("--processes", type=int, default=3, show_default=True, metavar="N", help="Number of processes.")
 @click.option("--sends", type=int, default=4, show_default=True, metavar="T", help="The largest bound on sends.")
-@click.option(
-    "--from",
-    "first",
-    type=click.IntRange(min=1),
-    default=1,
-    show_default=True,
-    metavar="T",
-    help="The smallest bound on sends.",
-)
-@click.option(
-    "--rounds",
-    type=click.IntRange(min=1),
-    default=1,
-    show_default=True,
-    metavar="R",
-    help="Measure R times, alternating the engines, and report the median time.",
-)
-@click.option(
-    "--dests",
-    type=click.Choice(DESTS),
-    help="Whom a message may address.  [default: the widest that the model supports]",
-)
-@click.option(
-    "--channel",
-    type=click.Choice(CHANNELS),
-    help="What the channels promise.  [default: the weakest that the model is made for]",
-)
-@click.option(
-    "--reading",
-    "readings",
-    multiple=True,
-    shell_complete=completion.readings,
-    metavar="ID",
-    help="A reading of the model; may be repeated.",
-)
-@click.option(
-    "--engine",
-    "engines",
-    multiple=True,
-    type=click.Choice(["histories", "histories by symmetry", "states", "tlc"]),
-    help="An engine to be measured; may be repeated.  [default: all but tlc]",
-)
-@click.option(
-    "--time-limit", type=Seconds(), default=60.0, show_default=True, metavar="SECONDS", help="Seconds for one bound."
-)
+@click.option("--from", "first", type=click.IntRange(min=1), default=1, show_default=True, metavar="T",
+              help="The smallest bound on sends.")  # fmt: skip
+@click.option("--rounds", type=click.IntRange(min=1), default=1, show_default=True, metavar="R",
+              help="Measure R times, alternating the engines, and report the median time.")  # fmt: skip
+@click.option("--dests", type=click.Choice(DESTS),
+              help="Whom a message may address.  [default: the widest that the model supports]")  # fmt: skip
+@click.option("--channel", type=click.Choice(CHANNELS),
+              help="What the channels promise.  [default: the weakest that the model is made for]")  # fmt: skip
+@click.option("--reading", "readings", multiple=True, shell_complete=completion.readings, metavar="ID",
+              help="A reading of the model; may be repeated.")  # fmt: skip
+@click.option("--engine", "engines", multiple=True,
+              type=click.Choice(["histories", "histories by symmetry", "states", "tlc"]),
+              help="An engine to be measured; may be repeated.  [default: all but tlc]")  # fmt: skip
+@click.option("--time-limit", type=Seconds(), default=60.0, show_default=True, metavar="SECONDS",
+              help="Seconds for one bound.")  # fmt: skip
 @json_option
 def growth(
     model: str,
@@ -91,17 +61,17 @@ def growth(
     from ..loading import load_model
     from ..progress import ProgressLine
 
-    made = load_model(model, readings).model
-    bounds = Bounds(processes=processes, sends=sends, dests=dests or made.load, channel=channel or made.channel)
+    loaded = load_model(model, readings).model
+    bounds = Bounds(processes=processes, sends=sends, dests=dests or loaded.load, channel=channel or loaded.channel)
     rows: list[Row] = []
     try:
         with ProgressLine() as progress:
-            asked = engines or ENGINES[:-1]
-            for row in grow(model, readings, bounds, asked, time_limit, progress.text, first, rounds):
+            selected = engines or ENGINES[:-1]
+            for row in grow(model, readings, bounds, selected, time_limit, progress.text, first, rounds):
                 rows.append(row)
     finally:  # what was measured before an interrupt is not lost
         if any(row.exit_code == HOLDS for row in rows):
-            report(model, readings, bounds, rows, rounds, json_target)
+            _print_rows(model, readings, bounds, rows, rounds, json_target)
     failed = next((row for row in rows if row.verdict == "failed"), None)
     if all(row.exit_code != HOLDS for row in rows):  # there is no table
         worst = failed or rows[0]
@@ -109,16 +79,15 @@ def growth(
     return failed.exit_code if failed else HOLDS
 
 
-def report(
+def _print_rows(
     model: str, readings: tuple[str, ...], bounds: Bounds, rows: list[Row], rounds: int, json_target: str | None
 ) -> None:
-    """Print the table, unless JSON has standard output to itself, and write the JSON."""
+    """Print the table, unless JSON goes to standard output, and write the JSON."""
     from ..analyses.growth import as_json, table
     from ..engine.limits import counted
-    from ..report import aligned, assumptions, console
+    from ..report import aligned, assumptions
 
-    out = console()
-    out.quiet = json_target == STDOUT
+    out = console_for(json_target)
     try:
         out.print(f"{model}: {assumptions(bounds)}\n")
         for line in aligned(table(rows), right=(0, 3, 4, 5, 6, 7, 8)):

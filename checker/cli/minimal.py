@@ -1,4 +1,4 @@
-"""`precede minimal`: the smallest sets of facts with which causal order is kept, found by optimisation."""
+"""`precede minimal`: check that a model stores only the dependency information that causal order needs."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from .answer_output import report
 from .options import json_option, probe_targets, time_limit_option
 
 DEFAULT_SENDS = 3
-MOST_PROCESSES = 5
+MAX_PROCESSES = 5
 
 
 @click.command()
 @click.argument("model", default="ks", shell_complete=completion.models)
-@click.option("--processes", type=click.IntRange(2, MOST_PROCESSES), default=DEFAULT_PROCESSES, show_default=True,
+@click.option("--processes", type=click.IntRange(2, MAX_PROCESSES), default=DEFAULT_PROCESSES, show_default=True,
               metavar="N", help="Number of processes.")  # fmt: skip
 @click.option("--sends", type=click.IntRange(1, 10), default=DEFAULT_SENDS, show_default=True, metavar="T",
               help="The most sends in the runs whose states and copies are examined.")  # fmt: skip

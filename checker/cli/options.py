@@ -32,7 +32,7 @@ class Size(click.ParamType[int]):
     name = "size"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
-        """The number of bytes."""
+        """Return the number of bytes."""
         match = re.fullmatch(r"(\d+(?:\.\d+)?)([KMGT]?)(?:i?B)?", str(value), re.IGNORECASE | re.ASCII)
         size = int(float(match[1]) * 1024 ** " KMGT".index(match[2].upper() or " ")) if match else 0
         if size <= 0:
@@ -46,14 +46,14 @@ class Seconds(click.ParamType[float]):
     name = "seconds"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        """The number of seconds."""
+        """Return the number of seconds."""
         if not re.fullmatch(r"\d+(\.\d+)?", str(value), re.ASCII) or float(value) <= 0:
             self.fail(f"{value!r} is not a positive number of seconds", param, ctx)
         return float(value)
 
 
 def apply_options(*options: Callable[[Command], Command]) -> Callable[[Command], Command]:
-    """One decorator out of several, in the order in which `--help` lists them."""
+    """Combine several decorators into one, in the order in which `--help` lists them."""
 
     def decorate(command: Command) -> Command:
         for option in reversed(options):
@@ -120,7 +120,7 @@ question_options = apply_options(
 
 
 def probe_targets(json_target: str | None, trace_target: str | None = None) -> None:
-    """Find out before a long run whether its results can be written."""
+    """Raise a PrecedeError before a long run if the files of --json and --trace cannot be written."""
     if trace_target == STDOUT:
         raise UsageError("--trace -: a trace needs a file; `precede trace show FILE` prints it")
     if trace_target is not None:
@@ -132,7 +132,7 @@ def probe_targets(json_target: str | None, trace_target: str | None = None) -> N
 
 
 def write_json(json_target: str | None, value: Any) -> None:
-    """Write `value` where --json says; nothing without it."""
+    """Write `value` to the target of --json, if that option was given."""
     if json_target is None:
         return
     text = json.dumps(value, indent=2) + "\n"

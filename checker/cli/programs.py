@@ -1,4 +1,4 @@
-"""The option --program, for the commands that take a program in place of a model, and `precede trace inputs`."""
+"""Real programs in place of models: the option --program, `precede node` and `precede trace inputs`."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ from ..errors import UsageError
 from ..progress import ProgressLine
 from .answer_output import report
 from .check import parse_check
-from .modes import only_in
+from .modes import refuse_outside
 from .options import Seconds, apply_options, console_for, json_option, probe_folder, probe_targets, time_limit_option
 
 prove_options = apply_options(
@@ -67,11 +67,11 @@ def prove(
     exit code is 0 when none is open, and 3 when one is or Ctrl-C ended the work.
     """
     if not any(map(_is_model_name, ids)):
-        only_in("a model, such as rst or my_algorithm.py:Mine", "trace_target", *model_values)
+        refuse_outside("a model, such as rst or my_algorithm.py:Mine", "trace_target", *model_values)
         return _prove_claims(ids, seeds, condition_limit, folder, formulas, smt2, json_target)
     if len(ids) > 1:
         raise UsageError(f"{' '.join(ids)}: name one model, or any number of claims")
-    only_in("claims of the papers, such as C-KS-T4", "condition_limit", "folder", "formulas")
+    refuse_outside("claims of the papers, such as C-KS-T4", "condition_limit", "folder", "formulas")
     options = ProveOptions(ids[0], seeds=seeds, smt2=smt2, **model_values)
     probe_targets(json_target, trace_target)
     with ProgressLine() as progress:

@@ -1,4 +1,4 @@
-"""`precede step`: a model stepped through by hand in the browser."""
+"""`precede step`: serve the interactive stepper, in which the user chooses the steps of a run."""
 
 from __future__ import annotations
 
@@ -15,36 +15,31 @@ from .programs import takes_program
 @takes_program("timers")
 @click.command()
 @model_options
-@click.option(
-    "--scenario",
-    type=click.Path(path_type=Path),
-    metavar="FILE",
-    help="Take only the steps that a scenario file allows.",
-)
-@click.option(
-    "--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="The port.  [default: any free one]"
-)
-@click.option("--open", "opens", is_flag=True, help="Open the page in the browser.")
-def step(scenario: Path | None, port: int, opens: bool, **asked: Any) -> int:
+@click.option("--scenario", type=click.Path(path_type=Path), metavar="FILE",
+              help="Take only the steps that a scenario file allows.")  # fmt: skip
+@click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N",
+              help="The port.  [default: any free one]")  # fmt: skip
+@click.option("--open", "open_browser", is_flag=True, help="Open the page in the browser.")
+def step(scenario: Path | None, port: int, open_browser: bool, **values: Any) -> int:
     """Step through MODEL by hand, without a search: a page on which every enabled step can be taken.
 
-    From the initial state on, and from any state of the run: steps are undone, runs branch, and a run is saved as a
-    trace or as a scripted scenario. The page is served on the loopback interface only, to whoever has the address that
+    You can undo steps, branch off at any state, and save the run as a trace or as a scripted scenario.
+    The page is served on the loopback interface only, to whoever has the address that
     is printed, until Ctrl-C. The address of the page holds the run.
     """
-    question = ask(scenario=scenario, properties=(), **asked)
+    problem = ask(scenario=scenario, properties=(), **values)
     from ..stepping import Stepping, serve
 
-    def say(address: str) -> None:
+    def announce(address: str) -> None:
         import webbrowser
 
-        click.echo(f"{question.calls.loaded.name}: {address}\nCtrl-C ends it.")
-        if opens:
+        click.echo(f"{problem.calls.loaded.name}: {address}\nCtrl-C ends it.")
+        if open_browser:
             webbrowser.open(address)
 
     try:
-        serve(Stepping(question.calls, question.bounds, question.scenario), port, say)
+        serve(Stepping(problem.calls, problem.bounds, problem.scenario), port, announce)
     except OSError as error:
-        problem = f"--port {port}: cannot be served: {error.strerror}; leave it out for a free one"
-        raise EnvironmentProblem(problem) from None
+        message = f"--port {port}: cannot be served: {error.strerror}; leave it out for a free one"
+        raise EnvironmentProblem(message) from None
     return 0

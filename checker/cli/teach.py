@@ -13,8 +13,8 @@ from .trace_pages import make_folder
 @click.command()
 @click.option("-o", "--output", default="precede-course", show_default=True, type=click.Path(path_type=Path),
               metavar="FOLDER", help="Where to write the pages.")  # fmt: skip
-@click.option("--open", "opens", is_flag=True, help="Open the course in the browser.")
-def teach(output: Path, opens: bool) -> None:
+@click.option("--open", "open_browser", is_flag=True, help="Open the course in the browser.")
+def teach(output: Path, open_browser: bool) -> None:
     """Write a ten-minute course on causal order, for the browser.
 
     Eight runs lead from two messages that overtake each other to the algorithm of Kshemkalyani and Singhal. Each asks
@@ -36,5 +36,5 @@ def teach(output: Path, opens: bool) -> None:
         write_text(output / name, text)
     address = (output / "index.html").resolve().as_uri()
     click.echo(f"{len(pages) - 1} lessons, written to {output}. Open this address in a browser:\n{address}")
-    if opens:
+    if open_browser:
         webbrowser.open(address)

@@ -1,4 +1,4 @@
-"""`precede trace html` and `gallery`: recorded runs as pages to look at."""
+"""`precede trace html` and `gallery`: write recorded runs as interactive HTML pages."""
 
 from __future__ import annotations
 
@@ -121,7 +121,7 @@ def write_comparison(file: Path, joint: Trace, models: tuple[LoadedModel, Loaded
 
 
 def probe_page(file: str, option: str) -> None:
-    """Refuse, before any work, a file that is not named as HTML or cannot be written."""
+    """Raise a PrecedeError before a long run if the file has no HTML suffix or cannot be written."""
     if Path(file).suffix.lower() not in ("", ".html", ".htm") or file == STDOUT:
         raise UsageError(f"{option} {file}: the page is HTML; name a file that ends in .html")
     probe(Path(file), option)

@@ -50,7 +50,7 @@ class Task(Protocol):
 
 
 TaskOf = Callable[[Row, Evidence], Task]
-"""Turns the command line of a piece of evidence into a task. The commands own the parsers: `cli.evidence.task_of`."""
+"""Turns the command line of a piece of evidence into a task. The commands own the parsers (`cli.evidence`)."""
 
 
 @contextmanager

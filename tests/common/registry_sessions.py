@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from precede.checker.cli.evidence import task_of
+from precede.checker.cli.evidence import build_task
 from precede.checker.verdicts import Session
 
-session_of = partial(Session, task_of=task_of)
+session_of = partial(Session, task_of=build_task)

@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from precede.checker.cli.evidence import task_of
+from precede.checker.cli.evidence import build_task
 from precede.checker.errors import ConfigurationError
 from precede.checker.verdicts.loading import parse_rows
 from precede.checker.verdicts.rows import ENGINES
@@ -40,7 +40,7 @@ def row_of(run, expect, more=""):
 def test_an_engine_answers_about_the_bound_that_is_known_before(name):
     run, expect, bound = RUNS[name]
     row = row_of(run, expect)
-    known = task_of(row, row.evidence[0]).bound
+    known = build_task(row, row.evidence[0]).bound
     if isinstance(bound, int):
         assert known == THREE.format(bound)
     elif isinstance(bound, str):

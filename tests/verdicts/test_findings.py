@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.cli.evidence import task_of
+from precede.checker.cli.evidence import build_task
 from precede.checker.errors import SpecificationError, UsageError
 from precede.checker.verdicts import load_registry
 from precede.checker.verdicts.findings import Finding, escaped, findings, load_findings, page, showing
@@ -18,7 +18,7 @@ ROOT = Path(__file__).parent.parent.parent
 
 @pytest.fixture(scope="module")
 def text():
-    return page(task_of)
+    return page(build_task)
 
 
 def test_every_row_is_on_the_page_and_every_file_it_links_to_is_there(text):
@@ -38,10 +38,10 @@ def test_runs_are_kept_for_refuted_rows_and_pictures_only_where_a_page_links_the
 
 def test_findings_name_rows_of_the_registry():
     rows = parse_rows('[[row]]\nid = "C-KS-T4"\nabout = "ks"\nstatement = "s"\nverdict = "open"\n', "x.toml")
-    lines = list(findings(rows, [Finding("title", "text", ("C-KS",))], task_of))
+    lines = list(findings(rows, [Finding("title", "text", ("C-KS",))], build_task))
     assert lines[2] == "### 1. title" and lines[6].startswith("- **C-KS-T4** (s): open, no engine decides it.")
     with pytest.raises(UsageError, match="KS-99"):
-        list(findings(rows, [Finding("title", "text", ("KS-99",))], task_of))
+        list(findings(rows, [Finding("title", "text", ("KS-99",))], build_task))
     with pytest.raises(SpecificationError, match="'x' has not just title, text and rows"):
         load_findings('[[finding]]\ntitle = "x"\n')
 

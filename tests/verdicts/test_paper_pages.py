@@ -11,7 +11,7 @@ from urllib.parse import unquote
 import pytest
 
 from precede.checker.cli import cli, run
-from precede.checker.cli.evidence import task_of
+from precede.checker.cli.evidence import build_task
 from precede.checker.diagram import draw
 from precede.checker.errors import SpecificationError
 from precede.checker.trace import read_trace
@@ -33,7 +33,7 @@ def anchors(file: Path) -> set[str]:
 
 
 def test_the_committed_pages_are_current():
-    written = pages(ROWS, task_of)
+    written = pages(ROWS, build_task)
     stale = [name for name in written | PAGES if written.get(name) != PAGES.get(name)]
     assert stale == [], "run: precede claims --pages models/papers"
 
@@ -71,7 +71,7 @@ def test_stored_pictures_are_what_trace_draw_gives():
 )
 def test_prose_that_contradicts_a_verdict_is_refused(id, verdict):
     with pytest.raises(SpecificationError, match=id):
-        pages([replace(row, verdict=verdict) if row.id == id else row for row in ROWS], task_of)
+        pages([replace(row, verdict=verdict) if row.id == id else row for row in ROWS], build_task)
 
 
 def test_all_links_work_from_any_folder(tmp_path):

@@ -1,4 +1,4 @@
-"""`precede list`: the models, what they assume and how they can be read."""
+"""`precede list`: the models with their assumptions, parameters and readings."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ def list_models(names: tuple[str, ...], json_target: str | None) -> None:
     from ..properties import NAMES
 
     models = {name: load_model(name).model for name in names or CATALOG}
-    described = [describe(name, model) for name, model in models.items()]
+    described = [_describe_model(name, model) for name, model in models.items()]
     write_json(json_target, LIST.document(models=described, properties=list(NAMES)))
     if json_target != STDOUT:
         from ..report import aligned, console
 
         out = console()
         if names:
-            lines = [line for entry in described for line in entry_lines(entry)]
+            lines = [line for entry in described for line in _format_entry(entry)]
         else:
             lines = aligned([(entry["name"], entry["load"], entry["title"]) for entry in described], indent=0)
         for line in lines:
             out.print(line)
 
 
-def describe(name: str, model: Any) -> dict[str, Any]:
-    """One model as a JSON object."""
+def _describe_model(name: str, model: Any) -> dict[str, Any]:
+    """Return the JSON object of one model."""
     from ..claims import CLAIMS
 
     return {
@@ -52,7 +52,7 @@ def describe(name: str, model: Any) -> dict[str, Any]:
         "size": model.size,
         "checked": list(model.claims),
         "parameters": {
-            key: {"description": parameter.description, "default": _plain(field.default)}
+            key: {"description": parameter.description, "default": _default_to_json(field.default)}
             for key, (field, parameter) in model.parameters().items()
         },
         "claims": {claim.id: claim.statement for claim in CLAIMS.values() if name in claim.models},
@@ -63,13 +63,13 @@ def describe(name: str, model: Any) -> dict[str, Any]:
     }
 
 
-def _plain(value: Any) -> Any:
-    """The default of a parameter as JSON has it."""
+def _default_to_json(value: Any) -> Any:
+    """Return the default of a parameter, with its sets as sorted lists."""
     return [sorted(part) for part in value] if isinstance(value, tuple) else value
 
 
-def entry_lines(entry: dict[str, Any]) -> list[Any]:
-    """One model for people, as lines of rich text."""
+def _format_entry(entry: dict[str, Any]) -> list[Any]:
+    """Return the lines of rich text that describe one model."""
     from rich.text import Text
 
     from ..report import aligned

@@ -23,24 +23,24 @@ import click
 from ..errors import ModelError
 from ..portable import can_fork, signals
 
-PASSED_ON = signals("SIGINT", "SIGTERM", "SIGHUP")
-CRASHES = signals("SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSYS", "SIGTRAP")
+FORWARDED_SIGNALS = signals("SIGINT", "SIGTERM", "SIGHUP")
+CRASH_SIGNALS = signals("SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSYS", "SIGTRAP")
 """Signals that mean that a process has crashed."""
 SET_PARENT_DEATH_SIGNAL = 1
 """PR_SET_PDEATHSIG of Linux."""
 
-PATIENCE = 10.0
+PING_TIMEOUT = 10.0
 """Seconds from Ctrl-C to the first ping, and from a ping to its deadline."""
-MORE_PATIENCE = 30.0
+PING_TIMEOUT_AFTER_LIMIT = 30.0
 """The same after the time limit. It is longer, because a child that compiles kernels cannot answer either."""
 ALIVE, CODE = b"a", b"c"
 """The child's messages: the answer to a ping, and the prefix of its one-byte exit code."""
 
-_telling: list[tuple[int, int]] = []
-"""In the child: its process id, and the pipe on which it tells its exit code."""
+_status_pipes: list[tuple[int, int]] = []
+"""In the child: its process id, and the pipe on which it reports its exit code."""
 
 
-def go_on_in_child(file: Path) -> None:
+def fork_supervised(file: Path) -> None:
     """Fork before the user's `file` is run. Only the child returns.
 
     Does nothing on systems without `fork` or `sigwaitinfo`, or if other threads are running.
@@ -50,76 +50,76 @@ def go_on_in_child(file: Path) -> None:
     for stream in (sys.stdout, sys.stderr):
         if stream is not None:
             stream.flush()
-    first = os.getpid()
-    on_end = signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # if it were ignored, no end would be noticed
-    mask = signal.pthread_sigmask(signal.SIG_BLOCK, (*PASSED_ON, signal.SIGCHLD))
-    hearing, telling = os.pipe()
+    parent = os.getpid()
+    child_handler = signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # if it were ignored, no end would be noticed
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, (*FORWARDED_SIGNALS, signal.SIGCHLD))
+    reader, writer = os.pipe()
     child = os.fork()
     if child:
-        os.close(telling)
-        _end_as(Child(child, hearing), file)
-    os.close(hearing)
-    _telling.append((os.getpid(), telling))
-    _end_with(first)
-    signal.signal(signal.SIGCHLD, on_end)
-    signal.signal(signal.SIGUSR1, lambda *_: _tell(ALIVE))
+        os.close(writer)
+        _exit_like_child(Child(child, reader), file)
+    os.close(reader)
+    _status_pipes.append((os.getpid(), writer))
+    _die_with_parent(parent)
+    signal.signal(signal.SIGCHLD, child_handler)
+    signal.signal(signal.SIGUSR1, lambda *_: _send(ALIVE))
     signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
 
-def tell(code: int) -> None:
+def report_exit_code(code: int) -> None:
     """Tell the parent that the command has finished with this exit code."""
-    _tell(CODE + bytes([code]))
+    _send(CODE + bytes([code]))
 
 
-def _tell(what: bytes) -> None:
-    for process, telling in _telling:
+def _send(message: bytes) -> None:
+    for process, writer in _status_pipes:
         if process == os.getpid():
-            os.write(telling, what)
+            os.write(writer, message)
 
 
-def _end_with(first: int) -> None:
-    """Let the system kill this process when the first one is killed, as if they were one."""
+def _die_with_parent(parent: int) -> None:
+    """Have the system kill this process when its parent is killed."""
     import ctypes
 
     with suppress(OSError, AttributeError):
         ctypes.CDLL(None).prctl(SET_PARENT_DEATH_SIGNAL, int(signal.SIGKILL))
-    if os.getppid() != first:
+    if os.getppid() != parent:
         os._exit(ModelError.exit_code)
 
 
 class Child:
-    """The child, as the first process sees it."""
+    """The parent's handle on the child process."""
 
-    def __init__(self, process: int, hearing: int) -> None:
+    def __init__(self, process: int, reader: int) -> None:
         self.process = process
         self.is_stuck = False
-        """Whether it had to be ended, since it did not answer."""
-        self._hearing = hearing
-        self._told = b""
-        os.set_blocking(hearing, False)  # a process that the child has left behind may keep the pipe open
+        """Whether the child was killed because it did not answer a ping."""
+        self._reader = reader
+        self._received = b""
+        os.set_blocking(reader, False)  # a process that the child has left behind may keep the pipe open
 
-    def told(self) -> bytes:
-        """All bytes that the child has sent so far."""
+    def receive(self) -> bytes:
+        """Return all bytes that the child has sent so far."""
         with suppress(BlockingIOError):
-            while more := os.read(self._hearing, 4096):
-                self._told += more
-        return self._told
+            while more := os.read(self._reader, 4096):
+                self._received += more
+        return self._received
 
     def wait(self) -> int:
         """Forward signals until the child ends, and return its wait status."""
-        limit = _time_limit()
-        patience = MORE_PATIENCE
-        ask_at = None if limit is None else time.monotonic() + limit + patience
-        asked: int | None = None
+        limit = _get_time_limit()
+        timeout = PING_TIMEOUT_AFTER_LIMIT
+        ping_at = None if limit is None else time.monotonic() + limit + timeout
+        received_at_ping: int | None = None
         """How many bytes the child had sent before the last ping."""
         while True:
-            left = 1e6 if ask_at is None else max(0.0, ask_at - time.monotonic())
-            arrived = signal.sigtimedwait((*PASSED_ON, signal.SIGCHLD), left)
+            left = 1e6 if ping_at is None else max(0.0, ping_at - time.monotonic())
+            arrived = signal.sigtimedwait((*FORWARDED_SIGNALS, signal.SIGCHLD), left)
             if arrived is None:
-                self.is_stuck = asked is not None and len(self.told()) == asked
-                asked = len(self.told())
+                self.is_stuck = received_at_ping is not None and len(self.receive()) == received_at_ping
+                received_at_ping = len(self.receive())
                 os.kill(self.process, signal.SIGKILL if self.is_stuck else signal.SIGUSR1)
-                ask_at = time.monotonic() + patience
+                ping_at = time.monotonic() + timeout
             elif arrived.si_signo == signal.SIGCHLD:
                 process, status = os.waitpid(self.process, os.WNOHANG)
                 if process:
@@ -127,27 +127,27 @@ class Child:
             else:
                 if arrived.si_code <= 0:  # a process sent it to this one; a terminal sends Ctrl-C to both
                     os.kill(self.process, arrived.si_signo)
-                patience = PATIENCE
-                ask_at = time.monotonic() + patience
+                timeout = PING_TIMEOUT
+                ping_at = time.monotonic() + timeout
 
 
-def _time_limit() -> float | None:
-    """The --time-limit of the command that is running."""
+def _get_time_limit() -> float | None:
+    """Return the --time-limit of the running command, in seconds."""
     context = click.get_current_context(silent=True)
     limit = context.params.get("time_limit") if context else None
     return limit if isinstance(limit, float) else None
 
 
-def _end_as(child: Child, file: Path) -> NoReturn:
-    """Wait for the child, and end as it does."""
+def _exit_like_child(child: Child, file: Path) -> NoReturn:
+    """Wait for the child, and exit with its code or signal; report a child that did not finish."""
     status = child.wait()
-    _, has_ended, code = child.told().partition(CODE)
-    if has_ended:
+    _, has_finished, code = child.receive().partition(CODE)
+    if has_finished:
         os._exit(code[0])
     if child.is_stuck:
         _fail(f"{file}: a call of native code did not return, and could only be ended together with the command")
-    if os.WIFSIGNALED(status) and os.WTERMSIG(status) not in CRASHES:
-        _end_by(os.WTERMSIG(status))
+    if os.WIFSIGNALED(status) and os.WTERMSIG(status) not in CRASH_SIGNALS:
+        _die_by_signal(os.WTERMSIG(status))
     crash = f"signal {signal.Signals(os.WTERMSIG(status)).name}" if os.WIFSIGNALED(status) else ""
     how = crash or f"exit status {os.waitstatus_to_exitcode(status)}"
     _fail(
@@ -165,7 +165,7 @@ def _fail(line: str) -> NoReturn:
     os._exit(ModelError.exit_code)
 
 
-def _end_by(number: int) -> NoReturn:
+def _die_by_signal(number: int) -> NoReturn:
     """End by the signal that ended the child."""
     with suppress(OSError):  # the action of SIGKILL cannot be set, and needs not be
         signal.signal(number, signal.SIG_DFL)

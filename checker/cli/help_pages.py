@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-GROUPS = {
+COMMAND_GROUPS = {
     "Check and look": {
         "demo": "See what precede does, on correct algorithms and a broken one.",
         "list": "List the built-in algorithms, or describe one.",
@@ -17,7 +17,7 @@ GROUPS = {
     "Prove": {
         "prove": "Prove an algorithm or a theorem for any number of processes.",
         "minimal": "Find out whether an algorithm keeps only the facts that it needs.",
-        "tlc": "Put the same question to TLC, and compare the two answers.",
+        "tlc": "Check the same problem with TLC, and compare the two results.",
     },
     "Compare and measure": {
         "ablate": "Remove each step of an algorithm in turn, and see what breaks.",
@@ -59,11 +59,11 @@ class GroupedOptions(click.Command):
 
 
 class GroupedCommands(click.Group):
-    """A group whose help lists the commands as `GROUPS` does."""
+    """A group whose help lists the commands as `COMMAND_GROUPS` does."""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write one section for each group."""
-        width = max(len(name) for commands in GROUPS.values() for name in commands)
-        for title, commands in GROUPS.items():
+        width = max(len(name) for commands in COMMAND_GROUPS.values() for name in commands)
+        for title, commands in COMMAND_GROUPS.items():
             with formatter.section(title):
                 formatter.write_dl([(name.ljust(width), sentence) for name, sentence in commands.items()])
