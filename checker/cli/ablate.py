@@ -7,8 +7,8 @@ from typing import Any
 
 import click
 
-from .answer_output import report
 from .options import Seconds, ask, json_option, probe_folder, probe_targets, question_options
+from .result_output import report
 
 DEFAULT_SENDS = 3
 MAX_STATES = 500_000

@@ -10,8 +10,8 @@ import click
 from ..api.log_audit import AuditOptions, EventOrder, LogFormat, run_audit
 from ..files import write_text
 from ..progress import ProgressLine
-from .answer_output import report
 from .options import Seconds, Size, console_for, json_option, probe_targets
+from .result_output import report
 
 EPILOG = """\b
 Logs: NDJSON, JSON arrays, CSV and TSV, Parquet, key=value lines, sentences ("a sends m1 to b"), lines with

@@ -11,10 +11,10 @@ import click
 from ..api.model_check import CheckOptions, Engine, SearchOrder, run_check
 from ..progress import ProgressLine
 from ..question import DEFAULT_RUNS, DEFAULT_STEPS, SENDS_BEFORE_SILENCE
-from .answer_output import report
 from .help_pages import GroupedOptions
 from .options import apply_options, json_option, limit_options, probe_targets, question_options, trace_option
 from .programs import program_options
+from .result_output import report
 
 check_options = apply_options(
     question_options,

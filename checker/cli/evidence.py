@@ -5,18 +5,17 @@ A piece of evidence is a command line of precede, so the parser of that command 
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
-from ..question import ask
 from ..api.model_check import CheckOptions
 from ..engine import Limits
 from ..errors import ConfigurationError, PrecedeError
+from ..question import ask
 from ..verdicts.check_tasks import check_task
 from ..verdicts.comparing import Behaviour, Compare, require_two
 from ..verdicts.rows import Evidence, Row

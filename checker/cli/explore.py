@@ -9,8 +9,8 @@ import click
 
 from ..api.exploration import ExploreOptions, run_exploration
 from ..progress import ProgressLine
-from .answer_output import report
 from .options import Size, apply_options, json_option, probe_targets, question_options, time_limit_option, trace_option
+from .result_output import report
 
 spark_options = apply_options(
     click.option("--master", metavar="URL",

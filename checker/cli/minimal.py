@@ -9,8 +9,8 @@ import click
 from ..progress import STARTING, ProgressLine
 from ..question import DEFAULT_PROCESSES, Question, ask
 from . import completion
-from .answer_output import report
 from .options import json_option, probe_targets, time_limit_option
+from .result_output import report
 
 DEFAULT_SENDS = 3
 MAX_PROCESSES = 5

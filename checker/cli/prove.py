@@ -11,10 +11,10 @@ from ..api.proof import MAX_SEEDS, ProveOptions, run_proof, save_conditions
 from ..bounds import CHANNELS, DESTS
 from ..errors import UsageError
 from ..progress import ProgressLine
-from .answer_output import report
 from .check import parse_check
 from .modes import refuse_outside
 from .options import Seconds, apply_options, console_for, json_option, probe_folder, probe_targets, time_limit_option
+from .result_output import report
 
 prove_options = apply_options(
     click.argument("ids", nargs=-1, metavar="[MODEL | CLAIM...]"),

@@ -9,9 +9,9 @@ import click
 from ..api.sql_query import QueryEngine, QueryOptions, run_query
 from ..errors import HOLDS, UsageError
 from ..progress import ProgressLine
-from .answer_output import report
 from .explore import spark_options
 from .options import STDOUT, json_option, probe_targets, write_json
+from .result_output import report
 
 
 @click.command()

@@ -8,8 +8,8 @@ import click
 
 from ..errors import UsageError
 from ..pipeline.places import Place, place_of
-from .answer_output import report
 from .options import Size, json_option, probe_targets
+from .result_output import report
 from .study_compare import compare
 from .study_single import simulate, throughput
 

@@ -15,8 +15,8 @@ from ..errors import UsageError
 from ..pipeline.places import place_of
 from ..progress import ProgressLine
 from . import completion
-from .answer_output import report
 from .options import STDOUT, json_option, probe_targets
+from .result_output import report
 from .study_single import workload_options
 
 MAX_VALUES = 12

@@ -18,9 +18,9 @@ from ..api.simulation import (
 from ..errors import ModelError, UsageError
 from ..progress import ProgressLine
 from . import completion
-from .answer_output import report
 from .options import apply_options, json_option, probe_targets, write_json
 from .programs import program_options
+from .result_output import report
 
 workload_options = apply_options(
     click.option("--interval", default=SimulateOptions.interval, show_default=True,

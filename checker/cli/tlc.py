@@ -11,7 +11,6 @@ import click
 from ..api.tlc_check import DEFAULT_DEPTH, TlcOptions, run_cross_check
 from ..errors import UsageError
 from ..progress import ProgressLine
-from .answer_output import report
 from .options import (
     Size,
     apply_options,
@@ -23,6 +22,7 @@ from .options import (
     trace_option,
     write_json,
 )
+from .result_output import report
 
 if TYPE_CHECKING:
     from ..analyses.tlc_runs import Outcome

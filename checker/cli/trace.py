@@ -9,7 +9,6 @@ import click
 from ..errors import UsageError
 from ..files import probe, write_text
 from ..programs import Program
-from .answer_output import report
 from .options import (
     STDOUT,
     Seconds,
@@ -21,6 +20,7 @@ from .options import (
     write_json,
 )
 from .programs import inputs, takes_program
+from .result_output import report
 from .trace_files import export, import_
 from .trace_pages import gallery, html
 

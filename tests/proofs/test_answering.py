@@ -141,6 +141,6 @@ def test_ctrl_c_ends_the_search_of_bounded_runs(press_ctrl_c):
 def test_ctrl_c_ends_the_proofs_and_keeps_what_was_decided(monkeypatch, capsys, press_ctrl_c):
     easy = Claim("C-EASY", "", "true", conditions=lambda steps: [Condition("true", (), z3.BoolVal(True))])
     hard = Claim("C-HARD", "", "pigeons do not fit", conditions=lambda steps: press_ctrl_c() or [HARD])
-    monkeypatch.setattr("precede.proofs.catalog.by_id", lambda ids: (easy, hard))
+    monkeypatch.setattr("precede.checker.symbolic.claim_proofs.by_id", lambda ids: (easy, hard))
     assert run(["prove", "--json", "-"]) == 3
     assert [claim["id"] for claim in json.loads(capsys.readouterr().out)["claims"]] == ["C-EASY"]
