@@ -12,36 +12,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 import z3
-from z3 import And, BoolVal, Const, ForAll, Function, Implies, Not, Or
+from z3 import And, BoolVal, ForAll, Function, Implies, Not, Or
 
 from .claims import Claim, Refutation
 from .concrete_runs import started, world_of
 from .conditions import Condition
-from .pasts import (
-    MESSAGES,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    after_delivery,
-    after_send,
-    before,
-    causal_order,
-    d,
-    dest,
-    e,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .pasts import MESSAGES, Bool, Message, Pasts, Relation, before, d, dest, e, hb, m, n, p, sender, some_pasts, x
+from .safety import M1, M2, RELIABLE, SENDER_ORDER, M, delivered_in_order, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .synchronous import to_one
 from .witnessed import WitnessedInduction
@@ -71,12 +48,12 @@ def some_state() -> Buffers:
 def initial(s: Buffers) -> z3.BoolRef:
     """Nothing has happened, and the buffers are empty."""
     nothing = Not(Or(s.transmitted(m), s.arrived(m), s.acknowledged(m)))
-    return And(initially(s.pasts), ForAll([m], nothing), ForAll([m, n], Not(s.ahead(m, n))))
+    return And(s.pasts.initially(), ForAll([m], nothing), ForAll([m, n], Not(s.ahead(m, n))))
 
 
 def send(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """s1: the application of i sends M, which goes to the end of OUT."""
-    return Action("send", And(may_send(s.pasts, i, M), to_one(M)), replace(s, pasts=after_send(s.pasts, i, M)))
+    return Action("send", And(s.pasts.may_send(i, M), to_one(M)), replace(s, pasts=s.pasts.after_send(i, M)))
 
 
 def transmit(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -107,7 +84,7 @@ def take(s: Buffers, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
     """d1: the application of j takes M, the head of IN."""
     head = ForAll([m], Implies(s.ahead(m, M), s.pasts.delivered(j, m, j)))
     guard = And(s.arrived(M), dest(M, j), Not(s.pasts.delivered(j, M, j)), steps("d1", head, BoolVal(True)))
-    return Action("delivery", guard, replace(s, pasts=after_delivery(s.pasts, j, M)))
+    return Action("delivery", guard, replace(s, pasts=s.pasts.after_delivery(j, M)))
 
 
 def facts(s: Buffers) -> list[tuple[str, z3.BoolRef]]:
@@ -137,27 +114,18 @@ def facts(s: Buffers) -> list[tuple[str, z3.BoolRef]]:
          ForAll([m, n, x], Implies(And(s.ahead(m, n), s.ahead(n, x)), s.ahead(m, x)))),
         ("IN is emptied in order",
          ForAll([m, n, d], Implies(And(s.ahead(m, n), delivered(d, n, d)), delivered(d, m, d)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
-def invariant(s: Buffers) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of the buffers."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]
-
-
 S = some_state()
-i, j = Const("i", Process), Const("j", Process)
-M, M1, M2 = Const("M", Message), Const("M1", Message), Const("M2", Message)
 
 
 def has_arrived(s: Buffers, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Whatever happened before M has arrived when M does."""
     if action.name != "arrival":
         return []
-    own = ForAll([m], Implies(And(hb(m, M), sender(m) == sender(M)), before(m, M)))
-    return [("earlier messages of its sender are earlier", own),
-            ("what happened before it has arrived", ForAll([m], Implies(hb(m, M), s.arrived(m))))]  # fmt: skip
+    return [SENDER_ORDER, ("what happened before it has arrived", ForAll([m], Implies(hb(m, M), s.arrived(m))))]
 
 
 INDUCTION = WitnessedInduction(
@@ -165,7 +133,7 @@ INDUCTION = WitnessedInduction(
     S,
     MESSAGES,
     initial,
-    invariant,
+    with_pasts(facts),
     lambda s, steps: (
         send(s, i, M, steps),
         transmit(s, i, M, steps),
@@ -174,7 +142,6 @@ INDUCTION = WitnessedInduction(
         take(s, j, M, steps),
     ),
     has_arrived,
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
 )
 KNOWN = INDUCTION.hypotheses
 
@@ -182,8 +149,7 @@ KNOWN = INDUCTION.hypotheses
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the paper; of what is on its way, something can always move."""
     delivered = S.pasts.delivered
-    ordered = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("acknowledged: M is delivered before M'", ordered, delivered(j, M1, j))
+    yield delivered_in_order("acknowledged: M is delivered before M'", INDUCTION)
     first = ForAll([m], Implies(before(m, M), S.acknowledged(m)))
     moves = Or(transmit(S, i, M).guard, arrive(S, j, M).guard, acknowledge(S, i, M).guard)
     waits = (*KNOWN, S.pasts.sent(M), sender(M) == i, dest(M, j), first, Not(S.acknowledged(M)))
@@ -210,17 +176,14 @@ def any_order() -> list[Condition]:
         lambda s: acknowledge(s, two, a), lambda s: send(s, two, b), lambda s: transmit(s, two, b),
         lambda s: arrive(s, three, b), lambda s: take(s, three, b, Steps(frozenset({"d1"}))),
     ])  # fmt: skip
-    return [run.condition("MF-1b: causal order", causal_order(run.state.pasts))]
+    return [run.condition("MF-1b: causal order", run.state.pasts.causal_order())]
 
 
 ANY = (
     "mattern-fuenfrocken", "--reading", "MF-1b", "--dests", "unicast", "--processes", "3", "--sends", "3",
     "--property", "CausalOrder",
 )  # fmt: skip
-ASSUMED = (
-    "no copy is lost or duplicated; channels need not be FIFO",
-    "every message goes to one other process (MF-2a)",
-)
+ASSUMED = (RELIABLE, "every message goes to one other process (MF-2a)")
 CLAIMS = (
     Claim("C-KS-SC-ACKS", "Kshemkalyani, Singhal 1998, Section 7.1, transport acknowledgements",
           "unicast with acknowledgements by the transport: causal order with no control information", (INDUCTION,),

@@ -12,25 +12,7 @@ import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal, Not, Or
 
 from .counting import Int, Number, Senders, a, number, some_senders
-from .pasts import (
-    Message,
-    Pasts,
-    Process,
-    after_delivery,
-    after_send,
-    causal_order,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .pasts import Message, Pasts, Process, d, dest, hb, m, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
 LABELS = ("s1", "s2", "d1 sender", "d1 others", "d3")
@@ -53,7 +35,7 @@ def some_state() -> BSS:
 
 def initial(s: BSS) -> z3.BoolRef:
     """Nothing has happened, and all counters are 0."""
-    return And(initially(s.pasts), s.senders.initially(), ForAll([p, a], s.V(p, a) == 0))
+    return And(s.pasts.initially(), s.senders.initially(), ForAll([p, a], s.V(p, a) == 0))
 
 
 def to_all(M: z3.ExprRef) -> z3.BoolRef:
@@ -69,12 +51,12 @@ def snd(s: BSS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         senders=s.senders.after_send(i, M),
         V=lambda p, a: If(p == i, V(a), s.V(p, a)),
         T=lambda x, a: If(x == M, steps("s2", V(a), IntVal(0)), s.T(x, a)),
     )
-    return Action("send", And(may_send(s.pasts, i, M), s.senders.takes(i, M), to_all(M)), after)
+    return Action("send", And(s.pasts.may_send(i, M), s.senders.takes(i, M), to_all(M)), after)
 
 
 def in_transit(s: BSS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -94,7 +76,7 @@ def ready(s: BSS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> z3.
 def rcv(s: BSS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """j receives and delivers M."""
     V = lambda p, a: If(And(p == j, a == sender(M)), s.T(M, a), s.V(p, a))  # noqa: E731
-    after = replace(s, pasts=after_delivery(s.pasts, j, M), V=steps("d3", V, s.V))
+    after = replace(s, pasts=s.pasts.after_delivery(j, M), V=steps("d3", V, s.V))
     return Action("delivery", And(in_transit(s, j, M), ready(s, j, M, steps)), after)
 
 
@@ -115,10 +97,5 @@ def facts(s: BSS) -> list[tuple[str, z3.BoolRef]]:
                                 Or(m == x, hb(m, x)) == (number(m) <= s.T(x, sender(m)))))),
         ("what a process knows to be sent to it is delivered",
          ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
-
-
-def invariant(s: BSS) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of BSS."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]

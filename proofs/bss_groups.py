@@ -14,28 +14,7 @@ import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal, Not, Or
 
 from .counting import Int, Number, a, larger, v
-from .pasts import (
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    after_delivery,
-    after_send,
-    before,
-    causal_order,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .pasts import Bool, Message, Pasts, Process, before, d, dest, hb, m, n, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
 LABELS = ("s1", "s2", "d1 (1)", "d1 (2)", "d1 (3)", "d3")
@@ -81,7 +60,7 @@ def some_state() -> BSSGroups:
 
 def initial(s: BSSGroups) -> z3.BoolRef:
     """Nothing has happened, and all counters are 0."""
-    return And(initially(s.pasts), ForAll([p, g, a], And(s.count(a, g) == 0, s.V(p, g, a) == 0)))
+    return And(s.pasts.initially(), ForAll([p, g, a], And(s.count(a, g) == 0, s.V(p, g, a) == 0)))
 
 
 def snd(s: BSSGroups, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -93,13 +72,13 @@ def snd(s: BSSGroups, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) ->
 
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         count=lambda a, g: If(And(a == i, g == k), s.count(a, g) + 1, s.count(a, g)),
         nth=lambda a, g, v: If(And(a == i, g == k, v == s.count(a, g) + 1), M, s.nth(a, g, v)),
         V=lambda p, g, a: If(p == i, V(g, a), s.V(p, g, a)),
         T=lambda x, g, a: If(x == M, steps("s2", V(g, a), IntVal(0)), s.T(x, g, a)),
     )
-    return Action("send", And(may_send(s.pasts, i, M), place(M) == s.count(i, k) + 1), after)
+    return Action("send", And(s.pasts.may_send(i, M), place(M) == s.count(i, k) + 1), after)
 
 
 def in_transit(s: BSSGroups, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -127,7 +106,7 @@ def rcv(
 ) -> Action:
     """j receives and delivers M."""
     V = lambda p, g, a: If(And(p == j, groups(g)), larger(s.V(p, g, a), s.T(M, g, a)), s.V(p, g, a))  # noqa: E731
-    after = replace(s, pasts=after_delivery(s.pasts, j, M), V=steps("d3", V, s.V))
+    after = replace(s, pasts=s.pasts.after_delivery(j, M), V=steps("d3", V, s.V))
     return Action("delivery", And(in_transit(s, j, M), ready(s, j, M, steps)), after)
 
 
@@ -153,10 +132,5 @@ def facts(s: BSSGroups) -> list[tuple[str, z3.BoolRef]]:
                                 Or(m == x, hb(m, x)) == (place(m) <= s.T(x, group(m), sender(m)))))),
         ("what a process knows to be sent to it is delivered",
          ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
-
-
-def invariant(s: BSSGroups) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of BSS in groups."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]

@@ -11,41 +11,37 @@ from z3 import And, Consts, ForAll, If, Implies, Not, Or
 from . import bss_groups as groups
 from .bss_groups import Group, g, group, member, place
 from .claims import Claim, Refutation
-from .concrete_runs import Step, overtaken, world_of
+from .concrete_runs import P1, P2, P3, A, B, C, Step, overtaken, world_of
 from .conditions import Condition
 from .counting import a
 from .enabled import is_due, undelivered
-from .pasts import MESSAGES, Message, Process, dest, hb, m, may_send, p, sender, x
+from .pasts import MESSAGES, hb, m, p, sender, x
+from .safety import M1, RELIABLE, M, delivered_in_order, i, j, send_or_deliver, with_pasts
 from .steps import ALL_STEPS, Steps
 from .witnessed import WitnessedInduction
 
 S = groups.some_state()
-i, j = Consts("i j", Process)
-M, M1, M2 = Consts("M M1 M2", Message)
 
 INDUCTION = WitnessedInduction(
     "BSS groups",
     S,
     (*MESSAGES, *groups.GROUPS),
     groups.initial,
-    groups.invariant,
-    lambda s, steps: (groups.snd(s, i, M, steps), groups.rcv(s, j, M, steps)),
+    with_pasts(groups.facts),
+    send_or_deliver(groups.snd, groups.rcv),
     small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j)), ForAll([g], g == group(M))),
 )
 KNOWN = INDUCTION.hypotheses
 ASSUMED = (
-    "no copy is lost or duplicated; channels need not be FIFO",
+    RELIABLE,
     "every message goes to one group, of which its sender is a member; its own copy is delivered at the send (BSS-1a)",
 )
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
-    delivered, past = S.pasts.delivered, S.pasts.past
-    before = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition(
-        "BSS groups: M2 is delivered at j, M1 goes to j and was sent before M2", before, delivered(j, M1, j)
-    )
+    past = S.pasts.past
+    yield delivered_in_order("BSS groups: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     here = (*KNOWN, due, member(g, j))
     own = And(g == group(M), a == sender(M))
@@ -64,7 +60,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
     guard = groups.rcv(S, j, M, steps).guard
     yield Condition("BSS groups: a copy is delivered once", (guard,), undelivered(S.pasts, j, M))
     yield Condition("BSS groups: what is due is ready", (*KNOWN, due, others, next_one), guard)
-    sends = (may_send(S.pasts, i, M), place(M) == S.count(i, group(M)) + 1)
+    sends = (S.pasts.may_send(i, M), place(M) == S.count(i, group(M)) + 1)
     yield Condition("BSS groups: no send waits", sends, groups.snd(S, i, M, steps).guard)
 
 
@@ -76,8 +72,6 @@ def exact(steps: Steps) -> Iterable[Condition]:
     yield Condition("BSS groups: T", (*KNOWN, S.pasts.sent(m), S.pasts.sent(x)), known)
 
 
-P1, P2, P3 = Consts("P1 P2 P3", Process)
-A, B, C = Consts("A B C", Message)
 G12, G13, G23 = Consts("G12 G13 G23", Group)
 
 

@@ -2,51 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 
 import z3
-from z3 import And, Consts, ForAll, Implies, Or
+from z3 import And, ForAll, Implies, Or
 
 from . import bss
-from .claims import Claim, Refutation
-from .concrete_runs import Step, overtaken, world_of
+from .claims import Claim
+from .concrete_runs import P1, P2, P3, A, B, Step, overtaken, world_of
 from .conditions import Condition
 from .counting import NUMBERS, a, number
-from .enabled import is_due, undelivered, waits
-from .pasts import MESSAGES, Message, Process, d, dest, hb, m, may_send, p, sender, x
+from .enabled import is_due, undelivered
+from .pasts import MESSAGES, d, dest, hb, m, p, sender, x
+from .safety import M1, RELIABLE, M, delivered_in_order, i, j, send_or_deliver, unsafe_reading, waiting_copy, with_pasts
 from .steps import Steps
 from .witnessed import WitnessedInduction
 
 S = bss.some_state()
-i, j = Consts("i j", Process)
-M, M1, M2 = Consts("M M1 M2", Message)
 
 INDUCTION = WitnessedInduction(
-    "BSS",
-    S,
-    (*MESSAGES, *NUMBERS),
-    bss.initial,
-    bss.invariant,
-    lambda s, steps: (bss.snd(s, i, M, steps), bss.rcv(s, j, M, steps)),
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
+    "BSS", S, (*MESSAGES, *NUMBERS), bss.initial, with_pasts(bss.facts), send_or_deliver(bss.snd, bss.rcv)
 )
 KNOWN = INDUCTION.hypotheses
 ASSUMED = (
-    "no copy is lost or duplicated; channels need not be FIFO",
+    RELIABLE,
     "one group: every message goes to all other processes; the own copy is delivered at the send (BSS-1a)",
 )
 
 
-def a_wait() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """A copy waits."""
-    yield "BSS: a copy waits", (*KNOWN, *waits(S.pasts, j, M, bss.rcv(S, j, M).guard))
-
-
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
-    delivered = S.pasts.delivered
-    before = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("BSS: M2 is delivered at j, M1 goes to j and was sent before M2", before, delivered(j, M1, j))
+    yield delivered_in_order("BSS: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     here = (*KNOWN, due)
     count = z3.If(a == sender(M), S.T(M, a) - 1, S.T(M, a))
@@ -65,7 +51,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
     yield Condition("BSS: a copy is delivered once", (guard,), undelivered(S.pasts, j, M))
     yield Condition("BSS: what is due is ready", (due, others, next_one), guard)
     to_others = ForAll([d], dest(M, d) == (d != i))
-    sends = (may_send(S.pasts, i, M), S.senders.takes(i, M), to_others)
+    sends = (S.pasts.may_send(i, M), S.senders.takes(i, M), to_others)
     yield Condition("BSS: no send waits", sends, bss.snd(S, i, M, steps).guard)
 
 
@@ -75,10 +61,6 @@ def exact(steps: Steps) -> Iterable[Condition]:
     yield Condition("BSS: V", (*KNOWN, S.pasts.sent(m)), known)
     known = Or(m == x, hb(m, x)) == (number(m) <= S.T(x, sender(m)))
     yield Condition("BSS: T", (*KNOWN, S.pasts.sent(m), S.pasts.sent(x)), known)
-
-
-P1, P2, P3 = Consts("P1 P2 P3", Process)
-A, B = Consts("A B", Message)
 
 
 def sends(process: z3.ExprRef, message: z3.ExprRef) -> Step[bss.BSS]:
@@ -91,28 +73,20 @@ def delivers(process: z3.ExprRef, message: z3.ExprRef, without: str) -> Step[bss
     return lambda s: bss.rcv(s, process, message, Steps(frozenset({without})))
 
 
-def refuted(reading: str, steps: int, conditions: Callable[[], list[Condition]]) -> Claim:
-    """The claim of safety under a broken reading, with the length of the shortest run that violates it."""
-    statement = f"BSS with the reading {reading} preserves causal order"
-    check = ("bss", "--reading", reading, "--processes", "3", "--sends", "3", "--dests", "broadcast")
-    return Claim(f"C-B-1-{reading}", "models/README.md", statement, assumptions=ASSUMED,
-                 refutation=Refutation(conditions, check, steps))  # fmt: skip
-
-
 SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/README.md"
 CLAIMS = (
     Claim("C-B-1-BSS", SOURCE, "BSS, one group: safety and liveness", (INDUCTION,), safe_and_live,
           assumptions=ASSUMED, on_paper=("minimal", "fairness"), steps=bss.LABELS,
-          witness=a_wait,
+          witness=waiting_copy("BSS", INDUCTION, bss.rcv),
           formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
     Claim("C-BSS-ONE", SOURCE, "V[k] counts the broadcasts of k in the past, and T those and the message itself",
           (INDUCTION,), exact, assumptions=ASSUMED),
-    refuted("BSS-5b", 4, overtaken(
+    unsafe_reading("BSS", ASSUMED, "BSS-5b", 4, overtaken(
         INDUCTION, world_of(A=(3, {1, 2}), B=(1, {2, 3})),
         [sends(P3, A), delivers(P1, A, "d1 others"), sends(P1, B), delivers(P2, B, "d1 others")],
-        "BSS-5b: P2 does not deliver B before A")),
-    refuted("BSS-5c", 3, overtaken(
+        "BSS-5b: P2 does not deliver B before A"), ("--dests", "broadcast")),
+    unsafe_reading("BSS", ASSUMED, "BSS-5c", 3, overtaken(
         INDUCTION, world_of(A=(1, {2, 3}), B=(1, {2, 3})),
         [sends(P1, A), sends(P1, B), delivers(P2, B, "d1 sender")],
-        "BSS-5c: P2 does not deliver B before A")),
+        "BSS-5c: P2 does not deliver B before A"), ("--dests", "broadcast")),
 )  # fmt: skip

@@ -21,17 +21,11 @@ from .pasts import (
     Pasts,
     Process,
     Relation,
-    after_delivery,
-    after_send,
     before,
-    causal_order,
     d,
     dest,
-    facts_of_pasts,
     hb,
-    initially,
     m,
-    may_send,
     n,
     p,
     sender,
@@ -39,6 +33,7 @@ from .pasts import (
     x,
 )
 from .relays import either
+from .safety import SENDER_ORDER, M, delivered_in_order, i, j, one_message_among, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -64,7 +59,7 @@ def some_state() -> Centralised:
 
 def initial(s: Centralised) -> z3.BoolRef:
     """Nothing has happened."""
-    return And(initially(s.pasts), ForAll([m], Not(s.served(m))), ForAll([m, n], Not(s.ahead(m, n))))
+    return And(s.pasts.initially(), ForAll([m], Not(s.served(m))), ForAll([m, n], Not(s.ahead(m, n))))
 
 
 def multicast(s: Centralised, M: z3.ExprRef) -> Centralised:
@@ -78,21 +73,21 @@ def multicast(s: Centralised, M: z3.ExprRef) -> Centralised:
 
 def send(s: Centralised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """s2: i asks the coordinator to multicast M."""
-    guard = And(may_send(s.pasts, i, M), Not(dest(M, i)), i != coordinator)
-    return Action("request", guard, replace(s, pasts=after_send(s.pasts, i, M)))
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), i != coordinator)
+    return Action("request", guard, replace(s, pasts=s.pasts.after_send(i, M)))
 
 
 def send_itself(s: Centralised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """The coordinator multicasts a message of its own."""
-    guard = And(may_send(s.pasts, i, M), Not(dest(M, i)), i == coordinator)
-    return Action("own multicast", guard, multicast(replace(s, pasts=after_send(s.pasts, i, M)), M))
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), i == coordinator)
+    return Action("own multicast", guard, multicast(replace(s, pasts=s.pasts.after_send(i, M)), M))
 
 
 def serve(s: Centralised, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """c1, c3: the coordinator takes the next request of a process, multicasts it, and delivers its own copy."""
     fifo = steps("c1", ForAll([m], Implies(before(m, M), s.served(m))), BoolVal(True))
     guard = And(s.pasts.sent(M), Not(s.served(M)), fifo)
-    taken = either(dest(M, coordinator), after_delivery(s.pasts, coordinator, M), s.pasts)
+    taken = either(dest(M, coordinator), s.pasts.after_delivery(coordinator, M), s.pasts)
     return Action("multicast", guard, multicast(replace(s, pasts=taken), M))
 
 
@@ -100,7 +95,7 @@ def receive(s: Centralised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STE
     """d1, d2: j receives and delivers the next copy from the coordinator."""
     due = ForAll([m], Implies(And(s.ahead(m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
     copy = And(s.served(M), dest(M, j), j != coordinator, Not(s.pasts.delivered(j, M, j)))
-    after = replace(s, pasts=after_delivery(s.pasts, j, M))
+    after = replace(s, pasts=s.pasts.after_delivery(j, M))
     return Action("delivery", And(copy, steps("d1", due, BoolVal(True))), after)
 
 
@@ -128,27 +123,18 @@ def facts(s: Centralised) -> list[tuple[str, z3.BoolRef]]:
         ("the coordinator keeps causal order", ForAll([m, n], Implies(And(s.served(n), hb(m, n)), s.ahead(m, n)))),
         ("copies are delivered in the order of the coordinator",
          ForAll([m, n, d], Implies(And(s.ahead(m, n), dest(m, d), delivered(d, n, d)), delivered(d, m, d)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
-def invariant(s: Centralised) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of the coordinator."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]
-
-
 S = some_state()
-i, j = Const("i", Process), Const("j", Process)
-M, M1, M2 = Const("M", Message), Const("M1", Message), Const("M2", Message)
 
 
 def is_served(s: Centralised, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Whatever happened before M is served when M is."""
-    if action.name == "multicast":
-        own = ForAll([m], Implies(And(hb(m, M), sender(m) == sender(M)), before(m, M)))
-        return [("earlier messages of its sender are earlier", own),
-                ("what happened before it is served", ForAll([m], Implies(hb(m, M), s.served(m))))]  # fmt: skip
-    return []
+    if action.name != "multicast":
+        return []
+    return [SENDER_ORDER, ("what happened before it is served", ForAll([m], Implies(hb(m, M), s.served(m))))]
 
 
 INDUCTION = WitnessedInduction(
@@ -156,7 +142,7 @@ INDUCTION = WitnessedInduction(
     S,
     MESSAGES,
     initial,
-    invariant,
+    with_pasts(facts),
     lambda s, steps: (
         send(s, i, M, steps),
         send_itself(s, i, M, steps),
@@ -164,7 +150,7 @@ INDUCTION = WitnessedInduction(
         receive(s, j, M, steps),
     ),
     is_served,
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j, p == coordinator))),
+    small=lambda s: one_message_among(i, j, coordinator),
 )
 KNOWN = INDUCTION.hypotheses
 
@@ -172,8 +158,7 @@ KNOWN = INDUCTION.hypotheses
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the paper; the next request can be served, and the next copy delivered."""
     delivered = S.pasts.delivered
-    ordered = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("centralised: M is delivered before M'", ordered, delivered(j, M1, j))
+    yield delivered_in_order("centralised: M is delivered before M'", INDUCTION)
     first = ForAll([m], Implies(before(m, M), S.served(m)))
     yield Condition("centralised: the next request can be served",
                     (*KNOWN, S.pasts.sent(M), Not(S.served(M)), first), serve(S, M).guard)  # fmt: skip
@@ -190,7 +175,7 @@ def overtaken() -> list[Condition]:
         lambda s: send_itself(s, one, a), lambda s: send_itself(s, one, b),
         lambda s: receive(s, three, b, Steps(frozenset({"d1"}))),
     ])  # fmt: skip
-    return [run.condition("KS-29 without FIFO channels: causal order", causal_order(run.state.pasts))]
+    return [run.condition("KS-29 without FIFO channels: causal order", run.state.pasts.causal_order())]
 
 
 UNORDERED = ("centralised", "--channel", "unordered", "--processes", "3", "--sends", "3", "--property", "CausalOrder")

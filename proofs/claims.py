@@ -110,3 +110,24 @@ class Claim:
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
         """Everything that must have a model."""
         return [*(w for one in self.rests_on for w in one.witnesses()), *self.witness()]
+
+
+@dataclass(frozen=True)
+class Paper:
+    """What the claims of one paper share: the citation, and by default their inductions and assumptions."""
+
+    citation: str
+    rests_on: tuple[Induction[Any], ...]
+    assumptions: tuple[str, ...]
+
+    def claim(
+        self,
+        id: str,
+        place: str,
+        statement: str,
+        conditions: Callable[[Steps], Iterable[Condition]] = lambda steps: (),
+        **more: Any,
+    ) -> Claim:
+        """Return the claim stated at `place` in the paper, such as "Lemma 2"; `more` are further fields of `Claim`."""
+        more = {"rests_on": self.rests_on, "assumptions": self.assumptions, **more}
+        return Claim(id, f"{self.citation}, {place}", statement, conditions=conditions, **more)

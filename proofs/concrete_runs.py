@@ -8,21 +8,24 @@ there are messages.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, fields, is_dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Generic, TypeVar
 
 import z3
-from z3 import Const, Distinct
+from z3 import Const, Consts
 
 from .claims import Induction, Named
 from .conditions import Condition
-from .grounding import arguments, closed, functions, grounded
-from .pasts import MESSAGES, Message, Process, before, causal_order, dest, latest_before, newest_before, sender
+from .grounding import closed, distinct, functions, grounded, name_state
+from .pasts import MESSAGES, Message, Process, before, dest, latest_before, newest_before, sender
 from .steps import Action
 
 State = TypeVar("State")
 Step = Callable[[State], Action]
 """A step of a run, possible or not, in any state."""
+P1, P2, P3 = Consts("P1 P2 P3", Process)
+A, B, C = Consts("A B C", Message)
+"""The processes of a `World`, and its messages if it gives them these names."""
 
 
 @dataclass(frozen=True)
@@ -53,7 +56,7 @@ class World:
 
     def given(self, formulas: Named = MESSAGES) -> list[z3.BoolRef]:
         """What the messages are, that there are no other processes and messages, and what is given of all messages."""
-        known: list[z3.BoolRef] = [Distinct(*some) for some in self.universe.values() if len(some) > 1]
+        known = distinct(self.universe)
         names = list(self.sends)
         for place, (name, (source, dests)) in enumerate(self.sends.items()):
             M = self.message(name)
@@ -84,7 +87,7 @@ class Run(Generic[State]):
     def step(self, action: Step[State]) -> Run[State]:
         """The run with one more step."""
         taken = action(self.state)
-        after, definitions = _named(self.world, self.template, taken.after, self.steps + 1)
+        after, definitions = name_state(self.world.universe, self.template, taken.after, self.steps + 1)
         formulas = (*self.formulas, self.world.grounded(taken.guard), *definitions)
         return replace(self, state=after, formulas=formulas, steps=self.steps + 1)
 
@@ -120,21 +123,6 @@ def overtaken(
 
     def conditions() -> list[Condition]:
         run = started(world, induction.state, induction.initial, (*induction.given, *given)).through(steps)
-        return [run.condition(name, causal_order(run.state.pasts))]
+        return [run.condition(name, run.state.pasts.causal_order())]
 
     return conditions
-
-
-def _named(world: World, template: Any, after: Any, step: int) -> tuple[Any, list[z3.BoolRef]]:
-    """The state with relations of its own, and what defines them."""
-    named, definitions = {}, []
-    for part in fields(template):
-        old, new = getattr(template, part.name), getattr(after, part.name)
-        if is_dataclass(old):
-            named[part.name], more = _named(world, old, new, step)
-            definitions += more
-            continue
-        domain = [old.domain(place) for place in range(old.arity())]
-        own = named[part.name] = z3.Function(f"{old.name()}@{step}", *domain, old.range())
-        definitions += [world.grounded(own(*args) == new(*args)) for args in arguments(old, world.universe)]
-    return replace(template, **named), definitions

@@ -15,11 +15,10 @@ from dataclasses import dataclass
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal, Not, Or
 
+from .counting import Int, Number, larger
 from .pasts import Process, d, p
 from .semantic_pasts import (
     Event,
-    Int,
-    Number,
     SemanticPasts,
     after_delivery,
     after_local_event,
@@ -32,7 +31,6 @@ from .semantic_pasts import (
     index,
     is_send,
     kind,
-    larger,
     latest_number,
     may_happen,
     mcv,

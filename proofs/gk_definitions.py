@@ -12,14 +12,14 @@ import z3
 from z3 import And, Consts, ForAll, Function, If, Implies, Not
 
 from . import gk
-from .claims import Claim, Refutation
+from .claims import Claim, Paper, Refutation
 from .conditions import Condition
+from .counting import Int
 from .gk_runs import EVERY_STEP, Script, delivery, event, send
 from .lemmas import InductionByLemmas
 from .pasts import Process, d, p, q
 from .semantic_pasts import (
     Event,
-    Int,
     SemanticPasts,
     after_delivery,
     after_local_event,
@@ -158,13 +158,7 @@ def prefix(steps: Steps) -> Iterable[Condition]:
 
 SEMANTIC = "Gambhire, Kshemkalyani 2000, "
 NO_SELF = "no process sends to itself (GK-13a)"
-
-
-def claim(id: str, source: str, statement: str, conditions: object, **more: object) -> Claim:
-    """A claim about events and their vectors."""
-    return Claim(id, SEMANTIC + source, statement, (PASTS,), conditions, assumptions=(NO_SELF,), **more)  # type: ignore[arg-type]
-
-
+claim = Paper("Gambhire, Kshemkalyani 2000", (PASTS,), (NO_SELF,)).claim
 CLAIMS = (
     claim("C-GK-P1", "Proposition 1",
           "if the messages of the first MCV(e)[j] events of each j are delivered in happens-before order with respect "

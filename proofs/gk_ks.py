@@ -14,8 +14,7 @@ from typing import NamedTuple
 import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, If, Implies, Not, Or
 
-from . import pasts
-from .pasts import Bool, Message, Pasts, Process, Relation, before, d, dest, hb, m, n, p, sender, x
+from .pasts import Bool, Message, Pasts, Process, Relation, before, d, dest, hb, m, n, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
 LABELS = ("g2", "g3", "g4", "g6", "g8 LOG")
@@ -76,13 +75,13 @@ def some_state() -> GKKS:
             Function(f"{name}_knows", owner, Message, Bool),
             Function(f"{name}_D", owner, Message, Process, Bool),
         ]
-    return GKKS(pasts.some_pasts(), *relations)
+    return GKKS(some_pasts(), *relations)
 
 
 def initial(s: GKKS) -> z3.BoolRef:
     """Nothing has happened, and the logs are empty."""
     anything = Or(s.PREV(p, m), s.LOG(p, m), s.PREV_D(p, m, d), s.LOG_D(p, m, d))
-    return And(pasts.initially(s.pasts), ForAll([p, m, d], Not(anything)))
+    return And(s.pasts.initially(), ForAll([p, m, d], Not(anything)))
 
 
 def send(s: GKKS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -98,8 +97,8 @@ def send(s: GKKS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
 
     LOG = Log(lambda m: Or(m == M, s.LOG(i, m)), D)
     after = s.with_log("PREV", i, PREV).with_log("LOG", i, LOG).with_log("SP", M, PREV).with_log("SL", M, LOG)
-    guard = And(pasts.may_send(s.pasts, i, M), Not(dest(M, i)))
-    return Action("a send", guard, replace(after, pasts=pasts.after_send(s.pasts, i, M)))
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)))
+    return Action("a send", guard, replace(after, pasts=s.pasts.after_send(i, M)))
 
 
 def ready(s: GKKS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -143,7 +142,7 @@ def receive(s: GKKS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
         ForAll([n], Implies(And(before(n, M), in_transit(s, j, n)), Not(ready(s, j, n)))),
         has_last(lambda m: And(s.SP(M, m), in_transit(s, j, m)), last_missing(M, j)),
     )
-    return Action("a delivery", guard, replace(after, pasts=pasts.after_delivery(s.pasts, j, M)))
+    return Action("a delivery", guard, replace(after, pasts=s.pasts.after_delivery(j, M)))
 
 
 def facts_of_log(s: GKKS, name: str, owner: z3.ExprRef, exists: z3.BoolRef) -> list[tuple[str, z3.BoolRef]]:
@@ -165,9 +164,8 @@ def facts_of_log(s: GKKS, name: str, owner: z3.ExprRef, exists: z3.BoolRef) -> l
 def invariant(s: GKKS) -> list[tuple[str, z3.BoolRef]]:
     """The facts of pasts about sends and deliveries, and what the logs are."""
     sent, past, always = s.pasts.sent, s.pasts.past, BoolVal(True)
-    unused = ("cover", "newest", "latest")
     return [
-        *(fact for fact in pasts.facts_of_pasts(s.pasts) if not any(word in fact[0] for word in unused)),
+        *s.pasts.basic_facts(),
         ("LOG knows the past", ForAll([p, m], s.LOG(p, m) == past(p, m))),
         ("SL knows the past", ForAll([x, m], Implies(sent(x), s.SL(x, m) == Or(m == x, hb(m, x))))),
         ("PREV is within the past", ForAll([p, m], Implies(s.PREV(p, m), past(p, m)))),

@@ -8,19 +8,18 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 import z3
-from z3 import And, Const, Consts, ForAll, Function, Implies, Not, Or
+from z3 import And, Const, ForAll, Function, Implies, Not, Or
 
 from . import gk_ks
 from .claims import Claim, Named
 from .conditions import Condition
 from .enabled import is_due
 from .lemmas import InductionByLemmas, few
-from .pasts import MESSAGES, Bool, Message, Process, Relation, before, delivered_before, dest, hb, m, n, sender, x
+from .pasts import MESSAGES, Bool, Message, Relation, before, delivered_before, dest, hb, m, n, sender, x
+from .safety import M1, M2, M, i, j
 from .steps import Action, Steps
 
 S = gk_ks.some_state()
-i, j = Consts("i j", Process)
-M, M1, M2 = Consts("M M1 M2", Message)
 
 
 def come_first(s: gk_ks.GKKS, action: Action) -> Named:

@@ -13,8 +13,8 @@ from z3 import And, Consts, ForAll, If, Implies, Not, Or
 
 from .claims import Claim
 from .conditions import Condition
-from .gk_definitions import PASTS
-from .gk_theorems import ANY, DELIVERED_FIFO, FIFO, MULTICAST, NO_SELF, TESTED
+from .gk_definitions import NO_SELF, PASTS
+from .gk_theorems import ANY, DELIVERED_FIFO, FIFO, MULTICAST, TESTED
 from .gk_theorems import S as GK
 from .pasts import Process, d
 from .semantic_pasts import Event, dep, happens_before, index, kind, may_happen, num, of, proc, to, x

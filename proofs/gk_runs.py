@@ -4,8 +4,8 @@ them. Every quantifier is written out, and the state after each step has names o
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, fields, is_dataclass, replace
-from typing import Any, TypeVar
+from dataclasses import dataclass
+from typing import TypeVar
 
 import z3
 from z3 import And, Const
@@ -13,25 +13,12 @@ from z3 import And, Const
 from . import gk
 from .claims import Named
 from .conditions import Condition
+from .counting import Int
 from .gk import Variant
-from .grounding import arguments, closed, distinct, functions, grounded
+from .grounding import closed, distinct, functions, grounded, name_state
 from .lemmas import InductionByLemmas
 from .pasts import Process
-from .semantic_pasts import (
-    Event,
-    Int,
-    dep,
-    is_delivery,
-    is_send,
-    latest,
-    latest_number,
-    num,
-    of,
-    proc,
-    source_of,
-    to,
-    via,
-)
+from .semantic_pasts import Event, dep, is_delivery, is_send, latest, latest_number, num, of, proc, source_of, to, via
 from .steps import ALL_STEPS, Action, Steps
 
 State = TypeVar("State")
@@ -109,25 +96,9 @@ class Script:
         for step, (name, what) in enumerate(self.events.items(), 1):
             action = taken(state, event(name), what, variant)
             formulas.append(grounded(action.guard, self.universe))
-            state, definitions = self.named(some, action.after, step)
+            state, definitions = name_state(self.universe, some, action.after, step)
             formulas += definitions
         return Run(self, state, tuple(formulas))
-
-    def named(self, template: Any, after: Any, step: int) -> tuple[Any, list[z3.BoolRef]]:
-        """The state with functions of its own, and what defines them."""
-        own, definitions = {}, []
-        for field in fields(template):
-            old, new = getattr(template, field.name), getattr(after, field.name)
-            if is_dataclass(old):
-                own[field.name], more = self.named(old, new, step)
-                definitions += more
-                continue
-            domain = [old.domain(place) for place in range(old.arity())]
-            here = own[field.name] = z3.Function(f"{old.name()}@{step}", *domain, old.range())
-            definitions += [
-                here(*args) == grounded(new(*args), self.universe) for args in arguments(old, self.universe)
-            ]
-        return replace(template, **own), definitions
 
 
 EVERY_STEP = Script(

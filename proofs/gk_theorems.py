@@ -15,12 +15,13 @@ from z3 import And, Consts, ForAll, If, Implies, Not
 from . import gk
 from .claims import Claim, Named, Refutation
 from .conditions import Condition
+from .counting import larger
 from .gk import FIGURE_3, GK, REPAIRED, Variant
-from .gk_definitions import PASTS
+from .gk_definitions import NO_SELF, PASTS, SEMANTIC
 from .gk_definitions import actions as events
 from .gk_runs import ReachedInduction, Script, delivery, send
 from .pasts import Process, d, p
-from .semantic_pasts import Event, ecv, facts_of_pasts, index, larger, mcv, num, proc, sem, semantic_order, to, x
+from .semantic_pasts import Event, ecv, facts_of_pasts, index, mcv, num, proc, sem, semantic_order, to, x
 from .steps import Action, Steps
 
 S = gk.some_state()
@@ -33,7 +34,6 @@ IN_ORDER = Variant(channel="unordered", tested="b")
 ALWAYS = Variant(channel="unordered", precedence="b")
 
 
-Counted = ReachedInduction[GK]
 Proving = Callable[[Steps], Iterable[Condition]]
 Refuting = Callable[[], Sequence[Condition]]
 
@@ -211,9 +211,7 @@ OVERTAKEN = Script(
 TWICE = Script(2, {"x": send(1, 2), "y": send(1, 2, on="x")})
 """y depends on x: MCV is 2, and PREV counts x alone."""
 
-SEMANTIC = "Gambhire, Kshemkalyani 2000, "
 ORDERED = "no message is lost or duplicated; messages of a channel are delivered in their order"
-NO_SELF = "no process sends to itself (GK-13a)"
 MULTICAST = "E7 and R3 count all destinations of a multicast (GK-3b)"
 VECTORS = "MCV is kept as in Definition 5, with MCV and ECV on copies (GK-5c), and E1 to E5 at internal events (GK-7b)"
 ANY = "no message is lost or duplicated; channels need not be FIFO"

@@ -7,7 +7,7 @@ same; of whole numbers, only those named are looked at, which is enough where a 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import fields, is_dataclass
+from dataclasses import fields, is_dataclass, replace
 from itertools import product
 from typing import Any
 
@@ -70,3 +70,18 @@ def written_out(
         found = And(*parts) if z3.is_and(formula) else Or(*parts) if z3.is_or(formula) else formula.decl()(*parts)
     seen[formula.get_id()] = formula, found
     return found
+
+
+def name_state(universe: Universe, template: Any, after: Any, step: int) -> tuple[Any, list[z3.BoolRef]]:
+    """Return the state `after` with fresh functions such as `sent@3`, and the ground formulas that define them."""
+    named, definitions = {}, []
+    for part in fields(template):
+        old, new = getattr(template, part.name), getattr(after, part.name)
+        if is_dataclass(old):
+            named[part.name], more = name_state(universe, old, new, step)
+            definitions += more
+            continue
+        domain = [old.domain(place) for place in range(old.arity())]
+        own = named[part.name] = z3.Function(f"{old.name()}@{step}", *domain, old.range())
+        definitions += [grounded(own(*args) == new(*args), universe) for args in arguments(old, universe)]
+    return replace(template, **named), definitions

@@ -14,29 +14,7 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, Implies, Not, Or
 
-from .pasts import (
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    after_delivery,
-    after_send,
-    before,
-    causal_order,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .pasts import Bool, Message, Pasts, Process, Relation, before, d, dest, hb, m, n, p, sender, some_pasts, x
 from .relays import either
 from .steps import ALL_STEPS, Action, Steps
 
@@ -88,14 +66,14 @@ def some_state() -> Hierarchical:
 def initial(s: Hierarchical) -> z3.BoolRef:
     """Nothing has happened."""
     nothing = Not(Or(s.passed(m), s.taken(p, m), s.zone_past(p, m)))
-    return And(initially(s.pasts), ForAll([p, m], nothing), ForAll([p, m, n], Not(s.ahead(p, m, n))))
+    return And(s.pasts.initially(), ForAll([p, m], nothing), ForAll([p, m, n], Not(s.ahead(p, m, n))))
 
 
 def sent_down(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
     """r has delivered M, if M goes to it, and sends it to the others of its cluster."""
     return replace(
         s,
-        pasts=either(dest(M, r), after_delivery(s.pasts, r, M), s.pasts),
+        pasts=either(dest(M, r), s.pasts.after_delivery(r, M), s.pasts),
         ahead=lambda p, m, n: Or(s.ahead(p, m, n), And(p == r, n == M, s.down(r, m))),
     )
 
@@ -116,15 +94,15 @@ def remembered(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 
 def send(s: Hierarchical, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """i sends M to its representative."""
-    guard = And(may_send(s.pasts, i, M), Not(dest(M, i)), rep(i) != i)
-    return Action("send", guard, replace(s, pasts=after_send(s.pasts, i, M)))
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), rep(i) != i)
+    return Action("send", guard, replace(s, pasts=s.pasts.after_send(i, M)))
 
 
 def send_itself(s: Hierarchical, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """i, a representative, sends M on at once."""
-    guard = And(may_send(s.pasts, i, M), Not(dest(M, i)), rep(i) == i, remembered(s, i, M))
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), rep(i) == i, remembered(s, i, M))
     sent = passed_on(s, i, M)
-    return Action("send of a representative", guard, replace(sent, pasts=after_send(s.pasts, i, M)))
+    return Action("send of a representative", guard, replace(sent, pasts=s.pasts.after_send(i, M)))
 
 
 def up(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -150,7 +128,7 @@ def receive(s: Hierarchical, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_ST
     """j receives and delivers the next copy from its representative."""
     due = ForAll([m], Implies(And(s.ahead(rep(j), m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
     copy = And(s.down(rep(j), M), dest(M, j), rep(j) != j, Not(s.pasts.delivered(j, M, j)))
-    after = replace(s, pasts=after_delivery(s.pasts, j, M))
+    after = replace(s, pasts=s.pasts.after_delivery(j, M))
     return Action("delivery", And(copy, steps("FIFO down", due, BoolVal(True))), after)
 
 
@@ -193,10 +171,5 @@ def facts(s: Hierarchical) -> list[tuple[str, z3.BoolRef]]:
          ForAll([p, m, n], Implies(And(s.down(p, n), hb(m, n), reaches(m, p)), s.ahead(p, m, n)))),
         ("copies are delivered in the order of the representative",
          ForAll([m, n, d], Implies(And(s.ahead(rep(d), m, n), dest(m, d), delivered(d, n, d)), delivered(d, m, d)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
-
-
-def invariant(s: Hierarchical) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of the hierarchy."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]

@@ -5,28 +5,26 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 import z3
-from z3 import And, Const, ForAll, Implies, Not, Or
+from z3 import And, Const, ForAll, Implies, Not
 
 from . import hierarchical
 from .claims import Claim
 from .conditions import Condition
 from .hierarchical import CLUSTERS, Hierarchical, across, reaches, receive, rep, send, send_itself, up, zone_hb
-from .pasts import MESSAGES, Message, Process, before, dest, hb, m, p, sender
+from .pasts import MESSAGES, Process, before, dest, hb, m, sender
+from .safety import SENDER_ORDER, M, delivered_in_order, i, j, one_message_among, with_pasts
 from .steps import Action, Steps
 from .witnessed import WitnessedInduction
 
 S = hierarchical.some_state()
-i, j, r = Const("i", Process), Const("j", Process), Const("r", Process)
-M, M1, M2 = Const("M", Message), Const("M1", Message), Const("M2", Message)
+r = Const("r", Process)
 
 
 def is_known(s: Hierarchical, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Whatever happened before M is known to the representative that passes it on."""
     if action.name != "passing up":
         return []
-    own = ForAll([m], Implies(And(hb(m, M), sender(m) == sender(M)), before(m, M)))
-    return [("earlier messages of its sender are earlier", own),
-            ("what happened before it is known", ForAll([m], Implies(hb(m, M), s.zone_past(r, m))))]  # fmt: skip
+    return [SENDER_ORDER, ("what happened before it is known", ForAll([m], Implies(hb(m, M), s.zone_past(r, m))))]
 
 
 INDUCTION = WitnessedInduction(
@@ -34,7 +32,7 @@ INDUCTION = WitnessedInduction(
     S,
     (*MESSAGES, *CLUSTERS),
     hierarchical.initial,
-    hierarchical.invariant,
+    with_pasts(hierarchical.facts),
     lambda s, steps: (
         send(s, i, M, steps),
         send_itself(s, i, M, steps),
@@ -43,7 +41,7 @@ INDUCTION = WitnessedInduction(
         receive(s, j, M, steps),
     ),
     is_known,
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j, p == r))),
+    small=lambda s: one_message_among(i, j, r),
 )
 KNOWN = INDUCTION.hypotheses
 
@@ -51,8 +49,7 @@ KNOWN = INDUCTION.hypotheses
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the paper; and the next message on each channel moves."""
     delivered = S.pasts.delivered
-    ordered = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("hierarchical: M is delivered before M'", ordered, delivered(j, M1, j))
+    yield delivered_in_order("hierarchical: M is delivered before M'", INDUCTION)
     first = ForAll([m], Implies(before(m, M), S.passed(m)))
     waiting = (S.pasts.sent(M), Not(S.passed(M)), rep(sender(M)) == r, first)
     noted = hierarchical.remembered(S, r, M)

@@ -15,10 +15,11 @@ from z3 import And, BoolVal, ForAll, Function, If, Implies, IntSort, Not, Or
 
 from . import permission
 from .claims import Claim, Named
+from .counting import Number, number
 from .lemmas import InductionByLemmas
 from .pasts import Bool, Message, Process, Relation, before, delivered_before, k, m, n, p, q, sender, x
 from .permission import UNICAST, HeldBack, M, honest, obeys_both_rules, receiver
-from .permits import NUMBERED, Numbers, adding, also, number, setting
+from .permits import NUMBERED, adding, also, setting
 from .steps import Action, Steps
 
 LABELS = ("i2", "i5", "i8")
@@ -29,9 +30,9 @@ class Isolated(HeldBack):
     """ld(p, s), lp(p, s), dv(m, s), needs(m): as in the pseudo-code. acked(m): m has left U. granted(m): its permit is
     sent."""
 
-    ld: Numbers
-    lp: Numbers
-    dv: Numbers
+    ld: Number
+    lp: Number
+    dv: Number
     needs: Relation
     acked: Relation
     granted: Relation

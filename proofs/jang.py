@@ -18,19 +18,13 @@ from .pasts import (
     Pasts,
     Process,
     Relation,
-    after_delivery,
-    after_send,
     before,
-    causal_order,
     d,
     dest,
     e,
-    facts_of_pasts,
     hb,
-    initially,
     k,
     m,
-    may_send,
     n,
     newest_before,
     p,
@@ -85,7 +79,7 @@ def some_state() -> Jang:
 
 def initial(s: Jang) -> z3.BoolRef:
     """Nothing has happened, every CI is empty, and every DLV is zero."""
-    return And(initially(s.pasts), ForAll([p, m], Not(s.tuple(p, m))), ForAll([p, q], Not(s.heard(p, q))))
+    return And(s.pasts.initially(), ForAll([p, m], Not(s.tuple(p, m))), ForAll([p, q], Not(s.heard(p, q))))
 
 
 def pruned(tuples: Relation, D: Relation) -> Relation:
@@ -117,14 +111,14 @@ def send(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
 
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         tuple=lambda p, m: If(p == i, tuples(m), s.tuple(p, m)),
         D=lambda p, m, d: If(p == i, If(m == M, dest(M, d), D(m, d)), s.D(p, m, d)),
         CI_m=lambda x, m: If(x == M, carried(m), s.CI_m(x, m)),
         D_m=lambda x, m, d: If(x == M, D(m, d), s.D_m(x, m, d)),
         DC=lambda x, e, m: If(x == M, constraints(e, m), s.DC(x, e, m)),
     )
-    return Action("SEND", And(may_send(s.pasts, i, M), Not(dest(M, i))), after)
+    return Action("SEND", And(s.pasts.may_send(i, M), Not(dest(M, i))), after)
 
 
 def has_reached(s: Jang, i: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
@@ -187,7 +181,7 @@ def receive(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
     DLV = steps("R3", lambda p, q: If(And(p == i, q == sender(M)), M, s.DLV(p, q)), s.DLV)
     after = replace(
         s,
-        pasts=after_delivery(s.pasts, i, M),
+        pasts=s.pasts.after_delivery(i, M),
         tuple=lambda p, m: If(p == i, tuples(m), s.tuple(p, m)),
         D=lambda p, m, d: If(p == i, D(m, d), s.D(p, m, d)),
         heard=heard,
@@ -222,7 +216,7 @@ def exactness(s: Jang) -> list[tuple[str, z3.BoolRef]]:
         ("what DLV has reached is delivered",
          ForAll([p, m], Implies(And(has_reached(s, p, m), dest(m, p)), s.pasts.delivered(p, m, p)))),
         ("no process sends to itself", ForAll([x], Implies(s.pasts.sent(x), Not(dest(x, sender(x)))))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
@@ -244,4 +238,4 @@ def empty_tuples(s: Jang) -> list[tuple[str, z3.BoolRef]]:
 
 def invariant(s: Jang) -> list[tuple[str, z3.BoolRef]]:
     """The theory of pasts, and the facts of Jang."""
-    return [*facts_of_pasts(s.pasts), *exactness(s), *empty_tuples(s)]
+    return [*s.pasts.facts(), *exactness(s), *empty_tuples(s)]

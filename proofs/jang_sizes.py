@@ -10,30 +10,25 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 import z3
-from z3 import And, Const, Exists, ForAll, Function, Implies, Not, Or
+from z3 import And, Exists, ForAll, Function, Implies, Not, Or
 
 from . import jang, ks
 from .claims import Claim, Refutation
-from .concrete_runs import World, started
+from .concrete_runs import started, world_of
 from .conditions import Condition
 from .jang import left
-from .jang_theorems import INDUCTION, KNOWN, NO_SELF, RELIABLE, S, claim
+from .jang_theorems import INDUCTION, KNOWN, NO_SELF, S, claim
 from .ks_safety import INDUCTION as KS_INDUCTION
 from .ks_safety import KNOWN as KS_KNOWN
 from .ks_safety import S as KS
+from .ks_sizes import has_place
 from .lemmas import chosen, few
 from .pasts import Message, Process, before, d, dest, k, m, n, p, sender, x
+from .safety import RELIABLE, M, j
 from .steps import Steps
 
-M = Const("M", Message)
-j = Const("j", Process)
 place = Function("place", Process, Message, Process)
 place_m = Function("place_m", Message, Message, Process)
-
-
-def is_place(D: object, place: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-    """`place` is in D, or D is empty and it is a destination of m."""
-    return z3.If(Exists([left], D(left)), D(place), dest(m, place))  # type: ignore[operator]
 
 
 def full(p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
@@ -44,7 +39,7 @@ def full(p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
 def sizes(steps: Steps) -> Iterable[Condition]:
     """Two tuples of one sender have different places, and the sender itself is nobody's place: at most n - 1 tuples.
     What is left out is the one empty tuple that S5 may leave in the sender's own CI."""
-    places = ForAll([m], Implies(S.tuple(p, m), is_place(lambda d: S.D(p, m, d), place(p, m), m)))
+    places = ForAll([m], Implies(S.tuple(p, m), has_place(lambda d: S.D(p, m, d), place(p, m), m)))
     two = And(S.tuple(p, m), S.tuple(p, n), sender(m) == sender(n))
     unlike = And(two, m != n, full(p, m), full(p, n))
     yield Condition("J-B1: places in CI", (*KNOWN, places, unlike), place(p, m) != place(p, n))
@@ -54,7 +49,7 @@ def sizes(steps: Steps) -> Iterable[Condition]:
     both = And(two, Not(full(p, m)), Not(full(p, n)))
     yield Condition("J-B1: it is one at most", (*KNOWN, both), m == n)
     sent = S.pasts.sent(x)
-    places = ForAll([m], Implies(S.CI_m(x, m), is_place(lambda d: S.D_m(x, m, d), place_m(x, m), m)))
+    places = ForAll([m], Implies(S.CI_m(x, m), has_place(lambda d: S.D_m(x, m, d), place_m(x, m), m)))
     two = And(S.CI_m(x, m), S.CI_m(x, n), sender(m) == sender(n), m != n)
     yield Condition("J-B1: places in CI_m", (*KNOWN, sent, places, two), place_m(x, m) != place_m(x, n))
     alone = (*KNOWN, sent, places, S.CI_m(x, m))
@@ -63,7 +58,7 @@ def sizes(steps: Steps) -> Iterable[Condition]:
 
 def too_many() -> Sequence[Condition]:
     """1 sends to 3, to 2, and to 2 again: of three processes, the first has three tuples of its own."""
-    world = World(3, {"a": (1, frozenset({3})), "b": (1, frozenset({2})), "c": (1, frozenset({2}))})
+    world = world_of(a=(1, {3}), b=(1, {2}), c=(1, {2}))
     run = started(world, jang.some_state(), jang.initial)
     for name in world.sends:
         run = run.step(lambda s, name=name: jang.send(s, world.process(1), world.message(name)))  # type: ignore[misc]
@@ -74,7 +69,7 @@ def too_many() -> Sequence[Condition]:
 def r6_with_unicasts() -> Sequence[Condition]:
     """1 sends to 3, which delivers it and sends to 1. At 1, CI says that the first must reach 3, and CI_m that it need
     not: R6 strikes it."""
-    world = World(3, {"a": (1, frozenset({3})), "b": (3, frozenset({1}))})
+    world = world_of(a=(1, {3}), b=(3, {1}))
     P, named = world.process, world.message
     run = started(world, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), named("a")))
     run = run.step(lambda s: jang.receive(s, P(3), named("a"))).step(lambda s: jang.send(s, P(3), named("b")))
@@ -122,7 +117,6 @@ CLAIMS: tuple[Claim, ...] = (
         "C-J-I4",
         "Section 4.3",
         "R6 matters only for multicast",
-        lambda steps: (),
         refutation=Refutation(
             r6_with_unicasts, ("jang", "--sends", "3", "--dests", "unicast", "--property", "C-J-I4"), 4
         ),

@@ -7,56 +7,31 @@ Constraints of Kshemkalyani and Singhal require it; a copy carries those of its 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from typing import Any
 
 import z3
 from z3 import And, Const, Consts, ForAll, Implies, Not, Or
 
 from . import jang
-from .claims import Claim
+from .claims import Paper
 from .conditions import Condition
-from .enabled import is_due, undelivered, waits
+from .enabled import is_due, undelivered
 from .lemmas import InductionByLemmas, chosen
-from .pasts import (
-    MESSAGES,
-    Message,
-    Process,
-    before,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    latest_before,
-    m,
-    may_send,
-    n,
-    p,
-    required_before,
-    sender,
-    x,
-)
+from .pasts import MESSAGES, Message, Process, before, d, dest, hb, m, n, p, required_before, sender, x
+from .safety import RELIABLE, M, i, j, predecessors_delivered, waiting_copy, with_pasts
 from .steps import Action, Steps
 
 S = jang.some_state()
-i, j = Consts("i j", Process)
-M = Const("M", Message)
 
 
 def lemmas(s: jang.Jang, action: Action) -> Sequence[tuple[str, z3.BoolRef]]:
     """What R1 says of a copy that passes it."""
     if action.name != "RECEIVE":
         return ()
-    must_come_first = And(hb(m, M), dest(m, i))
-    latest = latest_before(M, m, i)
     return (
         ("what DC names is delivered", ForAll([m], Implies(s.DC(M, i, m), s.pasts.delivered(i, m, i)))),
-        (
-            "the latest of what must come first is delivered",
-            ForAll([m], Implies(must_come_first, s.pasts.delivered(i, latest, i))),
-        ),
-        ("what must come first is delivered", ForAll([m], Implies(must_come_first, s.pasts.delivered(i, m, i)))),
+        *predecessors_delivered(s.pasts, i),
     )
 
 
@@ -75,12 +50,11 @@ ALONE = InductionByLemmas(
     S,
     MESSAGES,
     jang.initial,
-    lambda s: [*facts_of_pasts(s.pasts), *jang.exactness(s)],
+    with_pasts(jang.exactness),
     lambda s, steps: INDUCTION.actions(s, replace(steps, without=steps.without | {"S3", "R8", "R9"})),
     lemmas,
 )
 NO_SELF = "no process sends to itself"
-RELIABLE = "no copy is lost or duplicated; channels need not be FIFO"
 
 
 def safety(steps: Steps) -> Iterable[Condition]:
@@ -96,13 +70,8 @@ def safety(steps: Steps) -> Iterable[Condition]:
 def deliverable(steps: Steps) -> Iterable[Condition]:
     """A copy of which all messages that must precede it are delivered passes R1; and no send waits."""
     yield Condition("J-T2: what is due is ready", (*KNOWN, is_due(S.pasts, j, M)), jang.receive(S, j, M, steps).guard)
-    sends = (may_send(S.pasts, j, M), Not(dest(M, j)))
+    sends = (S.pasts.may_send(j, M), Not(dest(M, j)))
     yield Condition("J-T2: no send waits", sends, jang.send(S, j, M, steps).guard)
-
-
-def a_wait() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """A copy waits."""
-    yield "J-T2: a copy waits", (*KNOWN, *waits(S.pasts, j, M, jang.receive(S, j, M).guard))
 
 
 def exact(steps: Steps) -> Iterable[Condition]:
@@ -191,15 +160,7 @@ def removed(steps: Steps) -> Iterable[Condition]:
     yield Condition("J-R2: types 4 and 5", (*known, receipt.after.pasts.covered(i, m, d)), Not(And(tuples(m), D(m, d))))
 
 
-def claim(
-    id: str, source: str, statement: str, conditions: Callable[[Steps], Iterable[Condition]], **more: Any
-) -> Claim:
-    """A claim of Jang that rests on the invariant."""
-    source = f"Jang, Park, Cho, Yoon 1997, {source}"
-    more = {"rests_on": (INDUCTION,), "assumptions": (RELIABLE, NO_SELF), **more}
-    return Claim(id, source, statement, conditions=conditions, **more)
-
-
+claim = Paper("Jang, Park, Cho, Yoon 1997", (INDUCTION,), (RELIABLE, NO_SELF)).claim
 NEEDED = tuple(label for label in jang.LABELS if label != "R8")
 """R8 is needed for nothing: it never removes anything."""
 
@@ -228,7 +189,7 @@ CLAIMS = (
         "Theorem 2",
         "liveness: every message is delivered in the end",
         deliverable,
-        witness=a_wait,
+        witness=waiting_copy("J-T2", INDUCTION, jang.receive),
         formula="a copy in transit whose predecessors at its destination are delivered passes R1",
         on_paper=("minimal", "fairness"),
         steps=NEEDED,

@@ -14,28 +14,7 @@ import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
 from .counting import Int, Number, Senders, a, number, some_senders
-from .pasts import (
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    after_delivery,
-    after_send,
-    causal_order,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .pasts import Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
 LABELS = ("s1 attach", "s2", "s2 DP", "d1 sender", "d1 others", "d2 count", "d3 remove", "d3 add")
@@ -73,7 +52,7 @@ def some_state() -> KimKim:
 def initial(s: KimKim) -> z3.BoolRef:
     """Nothing has happened, all counters are 0, and there are no predecessors."""
     nothing = And(ForAll([p, a], s.V(p, a) == 0), ForAll([p, m], Not(s.DP(p, m))))
-    return And(initially(s.pasts), s.senders.initially(), nothing)
+    return And(s.pasts.initially(), s.senders.initially(), nothing)
 
 
 def snd(s: KimKim, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -82,7 +61,7 @@ def snd(s: KimKim, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Ac
     only_M = lambda p, m: If(p == i, m == M, s.DP(p, m))  # noqa: E731
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         senders=s.senders.after_send(i, M),
         top=lambda p, m: If(p == i, M, s.top(p, m)),
         V=steps("s2", counted, s.V),
@@ -91,7 +70,7 @@ def snd(s: KimKim, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Ac
     )
     to_all = ForAll([d], dest(M, d) == (d != i))
     tops = ForAll([m], top_before(M, m) == s.top(i, m))
-    return Action("send", And(may_send(s.pasts, i, M), s.senders.takes(i, M), to_all, tops), after)
+    return Action("send", And(s.pasts.may_send(i, M), s.senders.takes(i, M), to_all, tops), after)
 
 
 def in_transit(s: KimKim, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -117,7 +96,7 @@ def rcv(s: KimKim, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Ac
     counted = lambda p, a: If(And(p == j, a == sender(M)), number(M), s.V(p, a))  # noqa: E731
     after = replace(
         s,
-        pasts=after_delivery(s.pasts, j, M),
+        pasts=s.pasts.after_delivery(j, M),
         top=lambda p, m: If(And(p == j, Or(m == M, s.DPM(M, s.top(j, m)))), M, s.top(p, m)),
         V=steps("d2 count", counted, s.V),
         DP=lambda p, m: If(p == j, DP(m), s.DP(p, m)),
@@ -147,12 +126,10 @@ def facts(s: KimKim) -> list[tuple[str, z3.BoolRef]]:
          ForAll([x, m], Implies(And(sent(x), hb(m, x)), And(s.DPM(x, top_x), Or(m == top_x, hb(m, top_x)))))),
         ("what a process knows to be sent to it is delivered",
          ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
 def invariant(s: KimKim) -> list[tuple[str, z3.BoolRef]]:
     """The theory of pasts, as far as it is needed here, and the facts of Kim-Kim."""
-    unneeded = ("newest", "latest", "cover")
-    pasts = [(name, fact) for name, fact in facts_of_pasts(s.pasts) if not any(word in name for word in unneeded)]
-    return [*pasts, *facts(s)]
+    return [*s.pasts.basic_facts(), *facts(s)]

@@ -4,21 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-import z3
-from z3 import And, Consts, ForAll, Implies, Not, Or
+from z3 import And, ForAll, Implies, Not, Or
 
 from . import kimkim
 from .claims import Claim
 from .conditions import Condition
 from .counting import NUMBERS, number
-from .enabled import is_due, undelivered, waits
-from .pasts import MESSAGES, Message, Process, d, dest, hb, m, may_send, n, p, sender
+from .enabled import is_due, undelivered
+from .pasts import MESSAGES, d, dest, hb, m, n, p, sender
+from .safety import M1, RELIABLE, M, delivered_in_order, i, j, send_or_deliver, waiting_copy
 from .steps import Steps
 from .witnessed import WitnessedInduction
 
 S = kimkim.some_state()
-i, j = Consts("i j", Process)
-M, M1, M2 = Consts("M M1 M2", Message)
 
 INDUCTION = WitnessedInduction(
     "Kim-Kim",
@@ -26,8 +24,7 @@ INDUCTION = WitnessedInduction(
     (*MESSAGES, *NUMBERS),
     kimkim.initial,
     kimkim.invariant,
-    lambda s, steps: (kimkim.snd(s, i, M, steps), kimkim.rcv(s, j, M, steps)),
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
+    send_or_deliver(kimkim.snd, kimkim.rcv),
     lemmas=lambda s, action: [
         ("the messages of DPM above what happened before the send are known",
          ForAll([m], Implies(hb(m, M), s.pasts.past(j, kimkim.top_before(M, m))))),
@@ -40,21 +37,15 @@ INDUCTION = WitnessedInduction(
 )  # fmt: skip
 KNOWN = INDUCTION.hypotheses
 ASSUMED = (
-    "no copy is lost or duplicated; channels need not be FIFO",
+    RELIABLE,
     "one group: every message goes to all other processes; the own copy is delivered at the send",
 )
 
 
-def a_wait() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """A copy waits."""
-    yield "Kim-Kim: a copy waits", (*KNOWN, *waits(S.pasts, j, M, kimkim.rcv(S, j, M).guard))
-
-
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
-    delivered, past = S.pasts.delivered, S.pasts.past
-    before = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("Kim-Kim: M2 is delivered at j, M1 goes to j and was sent before M2", before, delivered(j, M1, j))
+    past = S.pasts.past
+    yield delivered_in_order("Kim-Kim: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     here = (*KNOWN, due)
     yield Condition("Kim-Kim: what is due is known", (*here, hb(M1, M)), past(j, M1))
@@ -72,7 +63,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
     yield Condition("Kim-Kim: what is due is ready", (due, others, next_one), guard)
     to_others = ForAll([d], dest(M, d) == (d != i))
     tops = ForAll([m], kimkim.top_before(M, m) == S.top(i, m))
-    sends = (may_send(S.pasts, i, M), S.senders.takes(i, M), to_others, tops)
+    sends = (S.pasts.may_send(i, M), S.senders.takes(i, M), to_others, tops)
     yield Condition("Kim-Kim: no send waits", sends, kimkim.snd(S, i, M, steps).guard)
 
 
@@ -100,7 +91,7 @@ CLAIMS = (
     Claim("C-B-1-KimKim", SOURCE, "Kim-Kim: safety and liveness", (INDUCTION,), safe_and_live,
           assumptions=ASSUMED, on_paper=("minimal", "fairness"),
           steps=tuple(label for label in kimkim.LABELS if label != "d1 sender"),
-          witness=a_wait,
+          witness=waiting_copy("Kim-Kim", INDUCTION, kimkim.rcv),
           formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
     Claim("C-KK-1", SOURCE, "DP has the messages of the past that no other message of the past follows", (INDUCTION,),
           leaves, assumptions=ASSUMED),

@@ -20,18 +20,12 @@ from .pasts import (
     Pasts,
     Process,
     Relation,
-    after_delivery,
-    after_send,
     before,
-    causal_order,
     d,
     dest,
     e,
-    facts_of_pasts,
     hb,
-    initially,
     m,
-    may_send,
     n,
     newest_before,
     p,
@@ -78,7 +72,7 @@ def some_state() -> KS:
 
 def initial(s: KS) -> z3.BoolRef:
     """Nothing has happened, and the logs are empty."""
-    return And(initially(s.pasts), ForAll([p, m], Not(s.entry(p, m))))
+    return And(s.pasts.initially(), ForAll([p, m], Not(s.entry(p, m))))
 
 
 def purged(entry: Relation, D: Relation) -> Relation:
@@ -106,13 +100,13 @@ def snd(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
 
     entry = steps("SND(5)", purged(inserted, D), inserted)
     after = KS(
-        after_send(s.pasts, j, M),
+        s.pasts.after_send(j, M),
         entry=lambda p, m: If(p == j, entry(m), s.entry(p, m)),
         D=lambda p, m, d: If(p == j, D(m, d), s.D(p, m, d)),
         O=lambda x, e, m: If(x == M, carried(e, m), s.O(x, e, m)),
         OD=lambda x, e, m, d: If(x == M, carried_D(e, m, d), s.OD(x, e, m, d)),
     )
-    return Action("SND", And(may_send(s.pasts, j, M), Not(dest(M, j))), after)
+    return Action("SND", And(s.pasts.may_send(j, M), Not(dest(M, j))), after)
 
 
 def ready(s: KS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -160,7 +154,7 @@ def rcv(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
     entry = steps("RCV(5)", purged(union, D), union)
     after = replace(
         s,
-        pasts=after_delivery(s.pasts, j, M),
+        pasts=s.pasts.after_delivery(j, M),
         entry=lambda p, m: If(p == j, entry(m), s.entry(p, m)),
         D=lambda p, m, d: If(p == j, D(m, d), s.D(p, m, d)),
     )
@@ -190,10 +184,10 @@ def facts(s: KS) -> list[tuple[str, z3.BoolRef]]:
          ForAll([x, e, m, n], Implies(And(s.pasts.sent(x), dest(x, e), s.O(x, e, m), s.O(x, e, n), before(m, n)),
                                       Exists([d], s.OD(x, e, m, d))))),
         ("no process sends to itself", ForAll([x], Implies(s.pasts.sent(x), Not(dest(x, sender(x)))))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
 def invariant(s: KS) -> list[tuple[str, z3.BoolRef]]:
     """The theory of pasts, and the facts of KS."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]
+    return [*s.pasts.facts(), *facts(s)]

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 import z3
-from z3 import And, BoolVal, Const, ForAll, Function, If, Implies, IntVal, Not, Or
+from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal
 
 from . import bss
 from .bss_theorems import INDUCTION as BSS_INDUCTION
@@ -18,27 +18,10 @@ from .bss_theorems import S as BSS
 from .claims import Claim
 from .conditions import Condition
 from .counting import NUMBERS, Int, Number, Senders, a, larger, number, some_senders
+from .enabled import undelivered
 from .lemmas import chosen
-from .pasts import (
-    MESSAGES,
-    Message,
-    Pasts,
-    Process,
-    after_delivery,
-    after_send,
-    causal_order,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .pasts import MESSAGES, Message, Pasts, Process, d, dest, hb, m, p, sender, some_pasts, x
+from .safety import M1, RELIABLE, M, delivered_in_order, j, send_or_deliver, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -70,7 +53,7 @@ def some_state() -> KSBroadcast:
 def initial(s: KSBroadcast) -> z3.BoolRef:
     """Nothing has happened, and all clocks are 0."""
     clocks = ForAll([p, a], And(s.LOG(p, a) == 0, s.SR(p, a) == 0))
-    return And(initially(s.pasts), s.senders.initially(), clocks)
+    return And(s.pasts.initially(), s.senders.initially(), clocks)
 
 
 def snd(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -78,17 +61,12 @@ def snd(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
     LOG = lambda p, a: If(And(p == j, a == j), number(M), s.LOG(p, a))  # noqa: E731
     after = replace(
         s,
-        pasts=after_send(s.pasts, j, M),
+        pasts=s.pasts.after_send(j, M),
         senders=s.senders.after_send(j, M),
         LOG=steps("SND(4)", LOG, s.LOG),
         O=lambda x, a: If(x == M, steps("SND(2)", s.LOG(j, a), IntVal(0)), s.O(x, a)),
     )
-    return Action("SND", And(may_send(s.pasts, j, M), s.senders.takes(j, M), bss.to_all(M)), after)
-
-
-def in_transit(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
-    return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
+    return Action("SND", And(s.pasts.may_send(j, M), s.senders.takes(j, M), bss.to_all(M)), after)
 
 
 def ready(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -106,11 +84,11 @@ def rcv(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
     LOG = lambda p, a: If(p == j, larger(s.LOG(j, a), O(a)), s.LOG(p, a))  # noqa: E731
     after = replace(
         s,
-        pasts=after_delivery(s.pasts, j, M),
+        pasts=s.pasts.after_delivery(j, M),
         LOG=steps("RCV(4)", LOG, s.LOG),
         SR=steps("RCV(2)", SR, s.SR),
     )
-    return Action("RCV", And(in_transit(s, j, M), steps("RCV(1)", ready(s, j, M), BoolVal(True))), after)
+    return Action("RCV", And(undelivered(s.pasts, j, M), steps("RCV(1)", ready(s, j, M), BoolVal(True))), after)
 
 
 def facts(s: KSBroadcast) -> list[tuple[str, z3.BoolRef]]:
@@ -133,26 +111,13 @@ def facts(s: KSBroadcast) -> list[tuple[str, z3.BoolRef]]:
                                 delivered(p, m, p) == (number(m) <= s.SR(p, sender(m)))))),
         ("what a process knows to be sent to it is delivered",
          ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
-def invariant(s: KSBroadcast) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of KS for broadcasts."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]
-
-
 S = some_state()
-i, j = Const("i", Process), Const("j", Process)
-M, M1, M2 = Const("M", Message), Const("M1", Message), Const("M2", Message)
 INDUCTION = WitnessedInduction(
-    "KS, broadcast",
-    S,
-    (*MESSAGES, *NUMBERS),
-    initial,
-    invariant,
-    lambda s, steps: (snd(s, i, M, steps), rcv(s, j, M, steps)),
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
+    "KS, broadcast", S, (*MESSAGES, *NUMBERS), initial, with_pasts(facts), send_or_deliver(snd, rcv)
 )
 KNOWN = INDUCTION.hypotheses
 
@@ -160,10 +125,9 @@ KNOWN = INDUCTION.hypotheses
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the paper, and that RCV(1) holds when all that must precede a copy is delivered."""
     delivered = S.pasts.delivered
-    before = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("KS, broadcast: M is delivered before M'", before, delivered(j, M1, j))
+    yield delivered_in_order("KS, broadcast: M is delivered before M'", INDUCTION)
     due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
-    here = (*KNOWN, in_transit(S, j, M), due, a != j, S.O(M, a) >= 1, S.senders.nth(a, S.O(M, a)) == M1)
+    here = (*KNOWN, undelivered(S.pasts, j, M), due, a != j, S.O(M, a) >= 1, S.senders.nth(a, S.O(M, a)) == M1)
     named = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == S.O(M, a), hb(M1, M))
     yield Condition("KS, broadcast: the clock in O_M is that of a message", here, named)
     yield Condition("KS, broadcast: what is due is ready", (*here, named), S.O(M, a) <= S.SR(j, a))
@@ -193,10 +157,7 @@ def same_as_bss(steps: Steps) -> Iterable[Condition]:
 
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, broadcast"
-ASSUMED = (
-    "no copy is lost or duplicated; channels need not be FIFO",
-    "every message goes to all others (KS-24a)",
-)
+ASSUMED = (RELIABLE, "every message goes to all others (KS-24a)")
 CLAIMS = (
     Claim("C-KS-SC-BROADCAST", SOURCE, "broadcast: causal order with one clock value per sender, O(n)", (INDUCTION,),
           safe_and_live, assumptions=ASSUMED, on_paper=("minimal", "fairness"), steps=LABELS,

@@ -14,30 +14,26 @@ from collections.abc import Sequence
 import z3
 from z3 import And, Const, Consts, ForAll, Function, Implies, Not, Or
 
-from .claims import Induction
-from .ks_constraints import Protocol, in_transit
-from .lemmas import InductionByLemmas, few
+from .enabled import undelivered
+from .ks_constraints import Protocol
+from .lemmas import InductionByLemmas
 from .pasts import (
     MESSAGES,
     Bool,
     Message,
     Process,
-    after_delivery,
-    after_send,
     covered_before,
     d,
     delivered_before,
     dest,
-    facts_of_pasts,
     hb,
-    initially,
     m,
-    may_send,
     n,
     p,
     sender,
     some_pasts,
 )
+from .safety import with_pasts
 from .steps import ALL_STEPS, Action, Steps
 
 X, Y = Consts("X Y", Process)
@@ -88,15 +84,15 @@ def none_to_y() -> z3.BoolRef:
 def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
     """The steps of the script; i is any process."""
     one = first(i)
-    sends = And(takes_part(i), may_send(s.pasts, i, one))
-    collects = And(takes_part(i), all_sent(s), Not(s.pasts.sent(link)), in_transit(s, X, one))
-    links = And(all_sent(s), collected(s), may_send(s.pasts, X, link))
-    learns = And(none_to_y(), in_transit(s, Y, link))
+    sends = And(takes_part(i), s.pasts.may_send(i, one))
+    collects = And(takes_part(i), all_sent(s), Not(s.pasts.sent(link)), undelivered(s.pasts, X, one))
+    links = And(all_sent(s), collected(s), s.pasts.may_send(X, link))
+    learns = And(none_to_y(), undelivered(s.pasts, Y, link))
     return (
-        Action("a first send", sends, Protocol(after_send(s.pasts, i, one))),
-        Action("a delivery at x", collects, Protocol(after_delivery(s.pasts, X, one))),
-        Action("the send of link", links, Protocol(after_send(s.pasts, X, link))),
-        Action("the delivery of link", learns, Protocol(after_delivery(s.pasts, Y, link))),
+        Action("a first send", sends, Protocol(s.pasts.after_send(i, one))),
+        Action("a delivery at x", collects, Protocol(s.pasts.after_delivery(X, one))),
+        Action("the send of link", links, Protocol(s.pasts.after_send(X, link))),
+        Action("the delivery of link", learns, Protocol(s.pasts.after_delivery(Y, link))),
     )
 
 
@@ -132,20 +128,13 @@ def script(s: Protocol) -> list[tuple[str, z3.BoolRef]]:
     ]  # fmt: skip
 
 
-class Script(InductionByLemmas[Protocol]):
-    """The induction of a script with more messages than its witnesses have otherwise."""
-
-    def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
-        """With four processes and messages."""
-        return [(name, (*formulas, *few(4))) for name, formulas in Induction.witnesses(self)]
-
-
-INDUCTION = Script(
+INDUCTION = InductionByLemmas(
     "chains of three",
     S,
     (*MESSAGES, *NAMED, *ADDRESSED),
-    lambda s: initially(s.pasts),
-    lambda s: [*facts_of_pasts(s.pasts), *script(s)],
+    lambda s: s.pasts.initially(),
+    with_pasts(script),
     actions,
+    witness_size=4,
 )
 KNOWN = INDUCTION.hypotheses

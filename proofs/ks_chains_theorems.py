@@ -12,29 +12,12 @@ from .claims import Claim
 from .concrete_runs import world_of
 from .conditions import Condition
 from .ks_chains import ADDRESSED, INDUCTION, KNOWN, NAMED, S, X, Y, first, i, is_first, link, none_to_y, takes_part
-from .ks_constraints import RELIABLE, carries, come_first, constrained, necessary, ready
+from .ks_constraints import carries, come_first, constrained, necessary, ready
 from .ks_readings import rcv, run_of, snd
 from .ks_short_chains import up_to
 from .lemmas import InductionByLemmas, few
-from .pasts import (
-    MESSAGES,
-    Bool,
-    Message,
-    Process,
-    before,
-    causal_order,
-    d,
-    dest,
-    e,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    required_before,
-    sender,
-)
+from .pasts import MESSAGES, Bool, Message, Process, before, d, dest, e, hb, m, n, p, required_before, sender
+from .safety import RELIABLE
 from .steps import Steps
 
 M, g = Consts("M g", Message)
@@ -78,9 +61,9 @@ def waits_for(steps: Steps) -> Iterable[Condition]:
     """y must know of all first messages, and its copy to d names those that go to d and no others (with Theorem 2)."""
     must = And(is_first(m), dest(m, d), d != X)
     yield Condition("T8: what y must know", TOLD, ForAll([m, d], S.pasts.required(Y, m, d) == must))
-    ends = (*TOLD, may_send(S.pasts, Y, M), dest(M, d), d != X, d != Y, constrained(M), true_of(M))
+    ends = (*TOLD, S.pasts.may_send(Y, M), dest(M, d), d != X, d != Y, constrained(M), true_of(M))
     yield Condition("T8: what the copy to d names", ends, ForAll([m], carries(M, d, m) == And(is_first(m), dest(m, d))))
-    asked = And(S.pasts.required(Y, m, d), Not(S.pasts.delivered(d, m, d)), causal_order(S.pasts))
+    asked = And(S.pasts.required(Y, m, d), Not(S.pasts.delivered(d, m, d)), S.pasts.causal_order())
     yield Condition("T8: Theorem 2 applies", (*TOLD, is_first(m), dest(m, d), d != X, d != Y), asked)
     other = (*TOLD, is_first(m), sender(m) != X, sender(m) != Y)
     yield Condition("T8: no chain of one", (*other, sender(M) == Y), Not(before(m, M)))
@@ -144,7 +127,7 @@ def logs(steps: Steps) -> Iterable[Condition]:
 
 def told() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     """The end of such a chain, and two runs with different facts."""
-    chain = (is_first(m), between(sender(m), d), dest(m, d), may_send(S.pasts, Y, M), dest(M, d))
+    chain = (is_first(m), between(sender(m), d), dest(m, d), S.pasts.may_send(Y, M), dest(M, d))
     small = (few(4)[0], few(3)[1])
     yield "T8: y is told of a fact", (*TOLD, *chain, constrained(M), true_of(M), *small)
     yield "T8: facts may be chosen", (*CHOSEN, between(p, d), fact(p, d), between(p, e), d != e, Not(fact(p, e)))
@@ -155,7 +138,7 @@ OWN = InductionByLemmas(
     "any protocol, own deliveries",
     ks_constraints.S,
     (*MESSAGES, *((name, formula) for name, formula in ks_constraints.INDUCTION.invariant(ks_constraints.S))),
-    lambda s: initially(s.pasts),
+    lambda s: s.pasts.initially(),
     lambda s: [
         (
             "what others sent to a process is delivered there if it is known",

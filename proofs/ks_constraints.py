@@ -10,42 +10,21 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 import z3
-from z3 import And, BoolVal, Const, ForAll, Function, Implies, Not
+from z3 import And, BoolVal, ForAll, Function, Implies, Not
 
 from . import ks
-from .claims import Claim
+from .claims import Claim, Named
 from .conditions import Condition
+from .enabled import undelivered
 from .ks_safety import KNOWN as KS_KNOWN
 from .ks_safety import S as KS
 from .lemmas import InductionByLemmas, few
-from .pasts import (
-    MESSAGES,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    after_delivery,
-    after_send,
-    causal_order,
-    d,
-    dest,
-    e,
-    facts_of_pasts,
-    hb,
-    initially,
-    latest_before,
-    m,
-    may_send,
-    required_before,
-    some_pasts,
-    x,
-)
+from .pasts import MESSAGES, Bool, Message, Pasts, Process, d, dest, e, hb, m, required_before, some_pasts, x
+from .safety import M1, RELIABLE, M, i, j, predecessors_delivered
 from .steps import ALL_STEPS, Action, Steps
 
 LABELS = ("Propagation Constraints", "Delivery Condition")
 
-i, j = Const("i", Process), Const("j", Process)
-M, M1 = Const("M", Message), Const("M1", Message)
 carries = Function("carries", Message, Process, Message, Bool)
 
 
@@ -69,43 +48,29 @@ def constrained(x: z3.ExprRef) -> z3.BoolRef:
     return ForAll([e, m], Implies(And(dest(x, e), required_before(x, m, e)), carries(x, e, m)))
 
 
-def in_transit(s: Protocol, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
-    return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
-
-
 def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
     """Any send whose copies carry what is required, and any delivery that the condition allows."""
     told = steps("Propagation Constraints", constrained(M), BoolVal(True))
     waits = steps("Delivery Condition", ready(s, j, M), BoolVal(True))
-    send = Action("a send", And(may_send(s.pasts, i, M), told), Protocol(after_send(s.pasts, i, M)))
-    delivery = Action("a delivery", And(in_transit(s, j, M), waits), Protocol(after_delivery(s.pasts, j, M)))
+    send = Action("a send", And(s.pasts.may_send(i, M), told), Protocol(s.pasts.after_send(i, M)))
+    delivery = Action("a delivery", And(undelivered(s.pasts, j, M), waits), Protocol(s.pasts.after_delivery(j, M)))
     return send, delivery
 
 
-def come_first(s: Protocol, action: Action) -> Sequence[tuple[str, z3.BoolRef]]:
+def come_first(s: Protocol, action: Action) -> Named:
     """What the Delivery Condition says of a copy that passes it."""
-    if action.name != "a delivery":
-        return ()
-    must = And(hb(m, M), dest(m, j))
-    return (
-        (
-            "the latest of what must come first is delivered",
-            ForAll([m], Implies(must, s.pasts.delivered(j, latest_before(M, m, j), j))),
-        ),
-        ("what must come first is delivered", ForAll([m], Implies(must, s.pasts.delivered(j, m, j)))),
-    )
+    return predecessors_delivered(s.pasts, j) if action.name == "a delivery" else ()
 
 
 INDUCTION = InductionByLemmas(
     "any protocol",
     S,
     MESSAGES,
-    lambda s: initially(s.pasts),
+    lambda s: s.pasts.initially(),
     lambda s: [
-        *facts_of_pasts(s.pasts),
+        *s.pasts.facts(),
         ("copies carry what is required", ForAll([x], Implies(s.pasts.sent(x), constrained(x)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ],
     actions,
     come_first,
@@ -126,14 +91,14 @@ MISSING = And(S.pasts.required(j, M1, d), Not(S.pasts.delivered(d, M1, d)))
 OTHERS = ForAll([m], Implies(And(S.pasts.past(j, m), dest(m, d), m != M1), S.pasts.delivered(d, m, d)))
 """All else that j knows to be sent to d is delivered there."""
 PAST = (
-    *(formula for _, formula in (*MESSAGES, *facts_of_pasts(S.pasts))),
-    causal_order(S.pasts),
-    may_send(S.pasts, j, M),
+    *(formula for _, formula in (*MESSAGES, *S.pasts.facts())),
+    S.pasts.causal_order(),
+    S.pasts.may_send(j, M),
 )
 """A run in causal order so far, in which j sends M."""
 NOT_THIS = And(dest(M, d), ForAll([m], Implies(carries(M, d, m), And(hb(m, M), dest(m, d), m != M1))))
 """M goes to d, and its copy carries whatever is true, but not the fact about M1."""
-AFTER = Protocol(after_send(S.pasts, j, M))
+AFTER = Protocol(S.pasts.after_send(j, M))
 
 
 def necessary(steps: Steps) -> Iterable[Condition]:
@@ -144,7 +109,7 @@ def necessary(steps: Steps) -> Iterable[Condition]:
     due = ForAll([x], Implies(And(hb(x, m), dest(x, d)), S.pasts.delivered(d, x, d)))
     copy = And(other, Not(S.pasts.delivered(d, m, d)), due)
     yield Condition("T2: of what must precede another, M1 is nothing", (*before, copy, hb(x, m), dest(x, d)), x != M1)
-    delivered = Protocol(after_delivery(S.pasts, d, m))
+    delivered = Protocol(S.pasts.after_delivery(d, m))
     kept = And(delivered.pasts.required(j, M1, d), Not(delivered.pasts.delivered(d, M1, d)))
     yield Condition("T2: its delivery leaves the fact required", (*before, copy, d != j), kept)
     due = ForAll([x], Implies(And(hb(x, M), dest(x, d)), S.pasts.delivered(d, x, d)))
@@ -152,7 +117,7 @@ def necessary(steps: Steps) -> Iterable[Condition]:
     yield Condition("T2: KS delivers what is due", known, ks.ready(KS, d, M))
     sent = (*PAST, MISSING, OTHERS, NOT_THIS)
     yield Condition("T2: without the fact, M passes the Delivery Condition", sent, ready(AFTER, d, M))
-    wrong = after_delivery(AFTER.pasts, d, M)
+    wrong = AFTER.pasts.after_delivery(d, M)
     order = And(wrong.delivered(d, M, d), hb(M1, M), dest(M1, d), Not(wrong.delivered(d, M1, d)))
     yield Condition("T2: with M, causal order is lost", (*sent, d != j), order)
     unheeded = (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j)
@@ -165,7 +130,6 @@ def possible() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     yield "T2: it can be ignored", (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j, *few())
 
 
-RELIABLE = "no copy is lost or duplicated; channels need not be FIFO"
 CLAIMS: tuple[Claim, ...] = (
     Claim(
         "C-KS-T1",

@@ -21,6 +21,7 @@ from .ks_differences_run import REFUTATION
 from .ks_safety import INDUCTION as KS_INDUCTION
 from .ks_safety import NO_SELF
 from .pasts import MESSAGES, Bool, Message, Process, Relation, d, dest, e, m, p, sender, x
+from .safety import M, j, send_or_deliver
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -163,19 +164,7 @@ def facts(s: Differences) -> list[tuple[str, z3.BoolRef]]:
 
 
 S = some_state()
-i, j = Const("i", Process), Const("j", Process)
-M = Const("M", Message)
-
-
-INDUCTION = WitnessedInduction(
-    "differences",
-    S,
-    (*MESSAGES, *INDICES),
-    initial,
-    facts,
-    lambda s, steps: (send(s, i, M, steps), arrive(s, j, M, steps)),
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
-)
+INDUCTION = WitnessedInduction("differences", S, (*MESSAGES, *INDICES), initial, facts, send_or_deliver(send, arrive))
 KNOWN = INDUCTION.hypotheses
 
 

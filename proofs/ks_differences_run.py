@@ -12,10 +12,10 @@ from z3 import And, ForAll, Not
 
 from . import ks
 from .claims import Refutation
-from .concrete_runs import Step, World, started, world_of
+from .concrete_runs import Step, World, world_of
 from .conditions import Condition
-from .ks_readings import rcv, snd
-from .pasts import causal_order, d
+from .ks_readings import rcv, run_of, snd
+from .pasts import d
 from .steps import Action
 
 
@@ -43,8 +43,8 @@ def left_out() -> Sequence[Condition]:
     that a is done with, and sends f to 1."""
     w = world_of(a=(2, {1}), b=(2, {3}), c=(2, {3}), f=(3, {1}))
     steps = [snd(w, 2, "a"), snd(w, 2, "b"), next_to(w, 2, "c", 3, "b"), rcv(w, 3, "b"), rcv(w, 3, "c")]
-    run = started(w, ks.some_state(), ks.initial).through([*steps, snd(w, 3, "f"), rcv(w, 1, "f")])
-    return [run.condition("KS-8a: causal order", causal_order(run.state.pasts))]
+    run = run_of(w, [*steps, snd(w, 3, "f"), rcv(w, 1, "f")])
+    return [run.condition("KS-8a: causal order", run.state.pasts.causal_order())]
 
 
 CHECK = (

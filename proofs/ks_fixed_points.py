@@ -5,20 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 import z3
-from z3 import And, Const, ForAll, Implies, Not
+from z3 import And, ForAll, Implies, Not
 
 from . import ks
 from .claims import Claim
 from .conditions import Condition
-from .ks_paths import INVARIANT, carried, claim, stored
-from .ks_safety import INDUCTION, KNOWN, S, come_first
+from .ks_paths import INVARIANT, carried, stored, y
+from .ks_safety import INDUCTION, KNOWN, S, claim, come_first
 from .lemmas import InductionByLemmas
-from .pasts import MESSAGES, Message, Process, d, delivered_before, dest, hb, m, p, required_before, x
+from .pasts import MESSAGES, d, delivered_before, dest, hb, m, p, required_before, x
+from .safety import M, j
 from .steps import Steps
-
-j = Const("j", Process)
-M, y = Const("M", Message), Const("y", Message)
-
 
 OWN = InductionByLemmas(
     "KS, own deliveries",

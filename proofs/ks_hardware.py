@@ -8,36 +8,19 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 import z3
-from z3 import And, BoolVal, Const, ForAll, Implies, Not, Or
+from z3 import And, BoolVal, ForAll, Implies, Not, Or
 
 from . import ks
 from .claims import Claim
 from .conditions import Condition
 from .enabled import is_due, undelivered
-from .ks_paths import claim
+from .ks_safety import claim
 from .lemmas import InductionByLemmas
-from .pasts import (
-    MESSAGES,
-    Message,
-    Process,
-    d,
-    delivered_before,
-    dest,
-    e,
-    facts_of_pasts,
-    hb,
-    latest_before,
-    m,
-    may_send,
-    p,
-    required_before,
-    x,
-)
+from .pasts import MESSAGES, d, delivered_before, dest, e, hb, latest_before, m, p, required_before, x
+from .safety import M, j, predecessors_delivered, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 
 S = ks.some_state()
-j = Const("j", Process)
-M = Const("M", Message)
 
 
 def snd(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -94,11 +77,7 @@ def come_first(s: ks.KS, action: Action) -> Sequence[tuple[str, z3.BoolRef]]:
             "the latest of what must come first was delivered or required",
             ForAll([m], Implies(must, Or(delivered_before(M, latest, j), required_before(M, latest, j)))),
         ),
-        (
-            "the latest of what must come first is delivered",
-            ForAll([m], Implies(must, s.pasts.delivered(j, latest, j))),
-        ),
-        ("what must come first is delivered", ForAll([m], Implies(must, s.pasts.delivered(j, m, j)))),
+        *predecessors_delivered(s.pasts, j),
     )
 
 
@@ -107,7 +86,7 @@ INDUCTION = InductionByLemmas(
     S,
     MESSAGES,
     ks.initial,
-    lambda s: [*facts_of_pasts(s.pasts), *facts(s)],
+    with_pasts(facts),
     lambda s, steps: (snd(s, j, M, steps), rcv(s, j, M, steps)),
     come_first,
 )
@@ -125,7 +104,7 @@ def same_behaviour(steps: Steps) -> Iterable[Condition]:
     yield Condition("V1: what is more is about Dests", (*sent, carried, Not(without)), And(dest(x, d), d != j))
     yield Condition("V1: nothing is less", (*sent, without), carried)
     send, delivery = INDUCTION.actions(S, steps)
-    yield Condition("V1: no send waits", (may_send(S.pasts, j, M), Not(dest(M, j))), send.guard)
+    yield Condition("V1: no send waits", (S.pasts.may_send(j, M), Not(dest(M, j))), send.guard)
     yield Condition("V1: a copy is delivered once", (delivery.guard,), undelivered(S.pasts, j, M))
     yield Condition("V1: what is due is ready", (*KNOWN, is_due(S.pasts, j, M)), delivery.guard)
     before_it = (*KNOWN, delivery.guard, hb(m, M), dest(m, j))

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Any
 
 import z3
 from z3 import And, Const, Exists, ForAll, Function, If, Implies, Not, Or
@@ -18,7 +17,7 @@ from z3 import And, Const, Exists, ForAll, Function, If, Implies, Not, Or
 from . import ks
 from .claims import Claim, Induction
 from .conditions import Condition
-from .ks_safety import INDUCTION, KNOWN, NO_SELF, RELIABLE, S
+from .ks_safety import INDUCTION, KNOWN, S, claim
 from .pasts import (
     MESSAGES,
     Message,
@@ -28,6 +27,7 @@ from .pasts import (
     d,
     delivered_before,
     dest,
+    e,
     hb,
     m,
     n,
@@ -35,10 +35,10 @@ from .pasts import (
     required_before,
     x,
 )
+from .safety import M, j
 from .steps import ALL_STEPS, Action, Steps
 
-j, e = Const("j", Process), Const("e", Process)
-M, y = Const("M", Message), Const("y", Message)
+y = Const("y", Message)
 INVARIANT = tuple((f"KS: {name}", formula) for name, formula in ks.invariant(S))
 
 
@@ -210,15 +210,6 @@ def implied(steps: Steps) -> Iterable[Condition]:
     known = (*KNOWN, S.pasts.sent(x), dest(x, e), before(m, n), S.O(x, e, n), Not(S.O(x, e, m)))
     lost = And(required_before(x, m, d), Or(d == e, Not(dest(x, d))))
     yield Condition("IMPL: O_M", known, And(hb(m, x), Not(lost)))
-
-
-def claim(
-    id: str, source: str, statement: str, conditions: Callable[[Steps], Iterable[Condition]], **more: Any
-) -> Claim:
-    """A claim of KS that rests on the invariant."""
-    source = f"Kshemkalyani, Singhal 1998, {source}"
-    more = {"rests_on": (INDUCTION,), "assumptions": (RELIABLE, NO_SELF), **more}
-    return Claim(id, source, statement, conditions=conditions, **more)
 
 
 PATHS = ("paths",)

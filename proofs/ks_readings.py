@@ -15,8 +15,9 @@ from . import ks
 from .claims import Claim, Refutation
 from .concrete_runs import Run, Step, World, started, world_of
 from .conditions import Condition
-from .ks_paths import claim, stored
-from .pasts import before, causal_order, d, dest, m, n, p
+from .ks_paths import stored
+from .ks_safety import claim
+from .pasts import before, d, dest, m, n, p
 from .steps import ALL_STEPS, Action, Steps
 
 PRINTED = Steps(frozenset({"RCV(4) first test"}))
@@ -79,7 +80,7 @@ def one_copy_for_all() -> Sequence[Condition]:
     """1 sends a to 3, then b to 2 and 3: the copy of b to 3 is made of that to 2, which does not name a."""
     w = world_of(a=(1, {3}), b=(1, {2, 3}))
     run = run_of(w, [snd(w, 1, "a"), lambda s: shared_copy(s, w, 1, "b", 2), rcv(w, 3, "b")])
-    return [run.condition("KS-6c: causal order", causal_order(run.state.pasts))]
+    return [run.condition("KS-6c: causal order", run.state.pasts.causal_order())]
 
 
 def own_entry() -> Sequence[Condition]:
@@ -132,7 +133,7 @@ def lookahead() -> Sequence[Condition]:
     w = world_of(a=(3, {1, 2}), b=(3, {1, 2}), c=(1, {2}))
     steps = [snd(w, 3, "a"), snd(w, 3, "b"), arrival(w, 1, "b", "a"), rcv(w, 1, "a"), snd(w, 1, "c"), rcv(w, 2, "c")]
     run = run_of(w, steps)
-    found = [run.condition("V2: causal order, KS-3a", causal_order(run.state.pasts))]
+    found = [run.condition("V2: causal order, KS-3a", run.state.pasts.causal_order())]
     w = world_of(a=(1, {3}), b=(3, {1}), c=(3, {1, 2}))
     steps = [snd(w, 1, "a"), rcv(w, 3, "a"), snd(w, 3, "b"), snd(w, 3, "c"), arrival(w, 1, "c", "b")]
     run = run_of(w, steps)
@@ -144,9 +145,9 @@ def lookahead() -> Sequence[Condition]:
     return found
 
 
-def nothing(steps: Steps) -> Iterable[Condition]:
-    """No condition: nothing is repaired."""
-    return ()
+def check(reading: str, property: str, model: str = "ks") -> tuple[str, ...]:
+    """Return the arguments of `precede check` that find a run in which this reading violates the property."""
+    return (model, "--sends", "3", "--reading", reading, "--property", property)
 
 
 CLAIMS: tuple[Claim, ...] = (
@@ -155,9 +156,7 @@ CLAIMS: tuple[Claim, ...] = (
         "RCV(4), the printed guard",
         "RCV(4) as printed keeps LOG free of what is redundant",
         never_true,
-        refutation=Refutation(
-            printed_guard, ("ks", "--sends", "3", "--reading", "KS-2a", "--property", "Minimality"), 5
-        ),
+        refutation=Refutation(printed_guard, check("KS-2a", "Minimality"), 5),
         repaired="the guard of the comment (KS-2b): C-KS-T7; the printed one never holds, so that the first test"
         " deletes nothing",
     ),
@@ -165,27 +164,20 @@ CLAIMS: tuple[Claim, ...] = (
         "KS-6c",
         "SND(2)",
         "one O_M for all destinations, reduced for one after another, keeps causal order",
-        nothing,
-        refutation=Refutation(
-            one_copy_for_all, ("ks", "--sends", "3", "--reading", "KS-6c", "--property", "CausalOrder"), 3
-        ),
+        refutation=Refutation(one_copy_for_all, check("KS-6c", "CausalOrder"), 3),
         repaired="a copy of LOG for each (KS-6a): C-KS-T4",
     ),
     claim(
         "KS-32b",
         "SND(2), RCV(3)",
         "the message's own entry may be part of O_M when it is sent",
-        nothing,
-        refutation=Refutation(
-            own_entry, ("ks", "--sends", "3", "--reading", "KS-32b", "--property", "NoNeedlessDelay"), 1
-        ),
+        refutation=Refutation(own_entry, check("KS-32b", "NoNeedlessDelay"), 1),
         repaired="RCV(3) inserts it (KS-32a): C-KS-T5",
     ),
     claim(
         "C-KS-IMPL-literal",
         "Section 4.2, as printed",
         "if l(i,a2) is in LOG and a1 < a2 then l(i,a1) is in LOG",
-        nothing,
         refutation=Refutation(literal, ("ks", "--sends", "3", "--property", "C-KS-IMPL-literal"), 2),
         repaired="explicitly or implicitly: C-KS-IMPL",
     ),
@@ -193,9 +185,6 @@ CLAIMS: tuple[Claim, ...] = (
         "C-KS-V2",
         "Section 4.5",
         "lookahead: redundant facts leave LOG earlier; the steps may be reordered this way",
-        nothing,
-        refutation=Refutation(
-            lookahead, ("ks-lookahead", "--sends", "3", "--reading", "KS-3a", "--property", "CausalOrder"), 6
-        ),
+        refutation=Refutation(lookahead, check("KS-3a", "CausalOrder", "ks-lookahead"), 6),
     ),
 )

@@ -10,49 +10,24 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 import z3
-from z3 import And, Consts, Exists, ForAll, Implies, Not, Or
+from z3 import And, Exists, ForAll, Not, Or
 
 from . import ks
-from .claims import Claim
+from .claims import Named, Paper
 from .conditions import Condition
-from .enabled import is_due, undelivered, waits
+from .enabled import is_due, undelivered
 from .lemmas import InductionByLemmas
-from .pasts import (
-    MESSAGES,
-    Message,
-    Process,
-    before,
-    d,
-    dest,
-    hb,
-    latest_before,
-    m,
-    may_send,
-    n,
-    p,
-    required_before,
-    sender,
-    x,
-)
+from .pasts import MESSAGES, Process, before, d, dest, m, n, p, required_before, sender, x
+from .safety import RELIABLE, M, delivered_in_order, j, predecessors_delivered, waiting_copy
 from .steps import Action, Steps
 
 S = ks.some_state()
-j, k = Consts("j k", Process)
-M = z3.Const("M", Message)
+k = z3.Const("k", Process)
 
 
-def come_first(s: ks.KS, action: Action) -> list[tuple[str, z3.BoolRef]]:
+def come_first(s: ks.KS, action: Action) -> Named:
     """What RCV(1) says of a copy that passes it."""
-    if action.name != "RCV":
-        return []
-    must, latest = And(hb(m, M), dest(m, j)), latest_before(M, m, j)
-    return [
-        (
-            "the latest of what must come first is delivered",
-            ForAll([m], Implies(must, s.pasts.delivered(j, latest, j))),
-        ),
-        ("what must come first is delivered", ForAll([m], Implies(must, s.pasts.delivered(j, m, j)))),
-    ]
+    return predecessors_delivered(s.pasts, j) if action.name == "RCV" else ()
 
 
 INDUCTION = InductionByLemmas(
@@ -66,28 +41,19 @@ INDUCTION = InductionByLemmas(
 )
 KNOWN = INDUCTION.hypotheses
 NO_SELF = "no process sends to itself (KS-7a)"
-RELIABLE = "no copy is lost or duplicated; channels need not be FIFO"
 
 
 def safety(steps: Steps) -> Iterable[Condition]:
     """Causal order is a conjunct of the invariant; here it is in the words of the theorem."""
-    M1, M2 = Consts("M1 M2", Message)
-    delivered = S.pasts.delivered
-    hypotheses = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
     delivery = ks.rcv(S, j, M, steps)
     yield Condition("T4: a copy is delivered once", (delivery.guard,), undelivered(S.pasts, j, M))
-    yield Condition("T4: M' is delivered at d, M goes to d and was sent before M'", hypotheses, delivered(j, M1, j))
+    yield delivered_in_order("T4: M' is delivered at d, M goes to d and was sent before M'", INDUCTION)
 
 
 def deliverable(steps: Steps) -> Iterable[Condition]:
     """A copy of which all messages that must precede it are delivered passes RCV(1); and no send waits."""
     yield Condition("T5: what is due is ready", (*KNOWN, is_due(S.pasts, j, M)), ks.rcv(S, j, M, steps).guard)
-    yield Condition("T5: no send waits", (may_send(S.pasts, j, M), Not(dest(M, j))), ks.snd(S, j, M, steps).guard)
-
-
-def a_wait() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """A copy waits."""
-    yield "T5: a copy waits", (*KNOWN, *waits(S.pasts, j, M, ks.rcv(S, j, M).guard))
+    yield Condition("T5: no send waits", (S.pasts.may_send(j, M), Not(dest(M, j))), ks.snd(S, j, M, steps).guard)
 
 
 def exact(steps: Steps) -> Iterable[Condition]:
@@ -137,17 +103,13 @@ def sent_is_not_stored(steps: Steps) -> Iterable[Condition]:
     yield Condition("3.5: LOG", (*KNOWN, told), Not(And(S.entry(sender(x), m), S.D(sender(x), m, d))))
 
 
-def claim(id: str, source: str, statement: str, conditions: object, **more: object) -> Claim:
-    """A claim of KS that rests on the invariant."""
-    source = f"Kshemkalyani, Singhal 1998, {source}"
-    return Claim(id, source, statement, (INDUCTION,), conditions, assumptions=(RELIABLE, NO_SELF), **more)  # type: ignore[arg-type]
-
-
+claim = Paper("Kshemkalyani, Singhal 1998", (INDUCTION,), (RELIABLE, NO_SELF)).claim
 CLAIMS = (
     claim("C-KS-T4", "Theorem 4",
           "if M' is delivered at d and M with destination d was sent causally before it, M is already delivered at d",
           safety, steps=ks.LABELS),
-    claim("C-KS-T5", "Theorem 5", "every message is delivered at all its destinations", deliverable, witness=a_wait,
+    claim("C-KS-T5", "Theorem 5", "every message is delivered at all its destinations", deliverable,
+          witness=waiting_copy("T5", INDUCTION, ks.rcv),
           formula="a copy in transit whose predecessors at its destination are delivered passes RCV(1)",
           on_paper=("minimal", "fairness"), steps=ks.LABELS),
     claim("C-KS-T7", "Theorem 7", "stored and carried facts are those of the propagation constraints, nothing else",

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 import z3
-from z3 import And, BoolVal, Const, ForAll, Function, If, Implies, Not, Or
+from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
 from . import ks, ks_safety
 from .claims import Claim
@@ -18,28 +18,8 @@ from .ks_safety import INDUCTION as KS_INDUCTION
 from .ks_safety import KNOWN as KS_KNOWN
 from .ks_safety import NO_SELF
 from .ks_safety import S as KS
-from .pasts import (
-    MESSAGES,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    after_delivery,
-    after_send,
-    before,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    sender,
-    some_pasts,
-)
+from .pasts import MESSAGES, Bool, Message, Pasts, Process, Relation, before, d, dest, hb, m, n, sender, some_pasts
+from .safety import M1, RELIABLE, M, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -70,13 +50,13 @@ def some_state() -> Numbered:
 def initial(s: Numbered) -> z3.BoolRef:
     """Nothing has happened."""
     nothing = And(ForAll([d, a], s.last(d, a) == 0), ForAll([d, m], Not(s.arrived(d, m))))
-    return And(initially(s.pasts), s.channels.initially(), nothing)
+    return And(s.pasts.initially(), s.channels.initially(), nothing)
 
 
 def send(s: Numbered, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """i sends M; the copy to d has the number index(M, d)."""
-    after = replace(s, pasts=after_send(s.pasts, i, M), channels=s.channels.after_send(i, M))
-    return Action("send", And(may_send(s.pasts, i, M), s.channels.takes(i, M)), after)
+    after = replace(s, pasts=s.pasts.after_send(i, M), channels=s.channels.after_send(i, M))
+    return Action("send", And(s.pasts.may_send(i, M), s.channels.takes(i, M)), after)
 
 
 def arrive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -94,7 +74,7 @@ def arrive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
 def receive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """j delivers M, which has arrived, if KS lets it."""
     guard = And(s.arrived(j, M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
-    return Action("delivery", guard, replace(s, pasts=after_delivery(s.pasts, j, M)))
+    return Action("delivery", guard, replace(s, pasts=s.pasts.after_delivery(j, M)))
 
 
 def facts(s: Numbered) -> list[tuple[str, z3.BoolRef]]:
@@ -112,16 +92,13 @@ def facts(s: Numbered) -> list[tuple[str, z3.BoolRef]]:
 
 
 S = some_state()
-i, j = Const("i", Process), Const("j", Process)
-M, M1 = Const("M", Message), Const("M1", Message)
 INDUCTION = WitnessedInduction(
     "sequence numbers",
     S,
     (*MESSAGES, *INDICES),
     initial,
-    lambda s: [*facts_of_pasts(s.pasts), *facts(s)],
+    with_pasts(facts),
     lambda s, steps: (send(s, i, M, steps), arrive(s, j, M, steps), receive(s, j, M, steps)),
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
 )
 KNOWN = INDUCTION.hypotheses
 
@@ -152,7 +129,6 @@ def not_needed(steps: Steps) -> Iterable[Condition]:
 
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, non-FIFO channels"
-RELIABLE = "no copy is lost or duplicated; channels need not be FIFO"
 CLAIMS = (
     Claim("C-KS-SC-SEQUENCE", SOURCE, "sequence numbers and a vector of the last in sequence make channels FIFO",
           (INDUCTION,), in_sequence, assumptions=(RELIABLE,), on_paper=("fairness",), steps=LABELS,

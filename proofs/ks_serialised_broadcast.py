@@ -11,37 +11,16 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 import z3
-from z3 import And, BoolVal, Const, ForAll, Function, If, Implies, Not, Or
+from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
 from .bss import to_all
 from .claims import Claim
 from .conditions import Condition
 from .counting import Int, Number, a, larger
-from .mutual_exclusion import TIMES, Token, some_token, time
-from .pasts import (
-    MESSAGES,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    after_delivery,
-    after_send,
-    causal_order,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    q,
-    sender,
-    some_pasts,
-    x,
-)
+from .enabled import undelivered
+from .mutual_exclusion import TIMES, Token, some_token, take_token, time
+from .pasts import MESSAGES, Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, q, sender, some_pasts, x
+from .safety import RELIABLE, M, delivered_in_order, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -82,21 +61,21 @@ def some_state() -> Serialised:
 def initial(s: Serialised) -> z3.BoolRef:
     """Nothing has happened."""
     nothing = ForAll([p, m], Not(Or(s.last(p, m), s.own(p, m))))
-    return And(initially(s.pasts), s.token.initially(), nothing, ForAll([p, a], s.SR(p, a) == 0))
+    return And(s.pasts.initially(), s.token.initially(), nothing, ForAll([p, a], s.SR(p, a) == 0))
 
 
 def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """The holder of the token broadcasts M; its own copy waits."""
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         token=s.token.after_send(i, M),
         last=lambda p, m: If(p == i, steps("s4", m == M, s.last(i, m)), s.last(p, m)),
         own=lambda p, m: Or(s.own(p, m), And(p == i, m == M)),
         names=lambda x, m: If(x == M, steps("s2", s.last(i, m), BoolVal(False)), s.names(x, m)),
     )
     alone = steps("s1", s.token.takes(i, M), time(M) == s.token.turn(i) + 1)
-    return Action("send", And(may_send(s.pasts, i, M), to_all(M), alone), after)
+    return Action("send", And(s.pasts.may_send(i, M), to_all(M), alone), after)
 
 
 def ready(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -110,15 +89,10 @@ def counted(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> Number
     return steps("d2", latest, s.SR)
 
 
-def in_transit(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
-    return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
-
-
 def receive(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """j receives and delivers M."""
-    after = replace(s, pasts=after_delivery(s.pasts, j, M), SR=counted(s, j, M, steps))
-    return Action("delivery", And(in_transit(s, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
+    after = replace(s, pasts=s.pasts.after_delivery(j, M), SR=counted(s, j, M, steps))
+    return Action("delivery", And(undelivered(s.pasts, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
 
 
 def take_own(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -135,11 +109,6 @@ def pass_on(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEP
         last=lambda p, m: If(p == j, steps("m1", s.last(i, m), BoolVal(False)), s.last(p, m)),
     )
     return Action("passing the token", And(s.token.holds(i), i != j), after)
-
-
-def take_token(s: Serialised, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """m2: j takes the token."""
-    return Action("taking the token", s.token.coming(j), replace(s, token=s.token.taken(j)))
 
 
 def facts(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
@@ -161,18 +130,11 @@ def facts(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
          ForAll([p, m, x], Implies(And(s.counts(p, x), sent(m), time(m) < time(x)), s.counts(p, m)))),
         ("what happened before was broadcast before", ForAll([m, x], Implies(And(sent(x), hb(m, x)),
                                                                              time(m) < time(x)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
-def invariant(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of serialised broadcast."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]
-
-
 S = some_state()
-i, j = Const("i", Process), Const("j", Process)
-M, M1, M2 = Const("M", Message), Const("M1", Message), Const("M2", Message)
 
 
 def named_counts(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
@@ -195,7 +157,7 @@ INDUCTION = WitnessedInduction(
     S,
     (*MESSAGES, *TIMES),
     initial,
-    invariant,
+    with_pasts(facts),
     lambda s, steps: (
         send(s, i, M, steps),
         receive(s, j, M, steps),
@@ -204,21 +166,18 @@ INDUCTION = WitnessedInduction(
         take_token(s, j, steps),
     ),
     named_counts,
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
 )
 KNOWN = INDUCTION.hypotheses
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the paper; the next of all broadcasts is ready; there is one pair."""
-    delivered = S.pasts.delivered
-    ordered = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("serialised broadcast: M is delivered before M'", ordered, delivered(j, M1, j))
+    yield delivered_in_order("serialised broadcast: M is delivered before M'", INDUCTION)
     earlier = ForAll([m], Implies(And(S.pasts.sent(m), time(m) < time(M)), S.counts(j, m)))
     next = (*KNOWN, S.pasts.sent(M), earlier)
     yield Condition("serialised broadcast: the next broadcast is ready", next, ready(S, j, M))
     yield Condition("serialised broadcast: the next one is in transit, waits as an own copy or counts", next,
-                    Or(in_transit(S, j, M), S.own(j, M), S.counts(j, M)))  # fmt: skip
+                    Or(undelivered(S.pasts, j, M), S.own(j, M), S.counts(j, M)))  # fmt: skip
     two = (*KNOWN, S.pasts.sent(x), S.names(x, m), S.names(x, n))
     yield Condition("serialised broadcast: a copy names one broadcast", two, m == n)
 
@@ -228,7 +187,7 @@ CLAIMS = (
           "serialised broadcast: one pair (sender, timestamp), of the most recent broadcast in the system, suffices",
           (INDUCTION,), safe_and_live,
           assumptions=(
-              "no copy is lost or duplicated; channels need not be FIFO",
+              RELIABLE,
               "every message goes to all others; sends under mutual exclusion, which numbers them and hands the pair "
               "over (KS-25c)",
               "an own copy counts when the broadcast that it names does (KS-25own y)",

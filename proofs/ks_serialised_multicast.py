@@ -9,36 +9,16 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 import z3
-from z3 import And, BoolVal, Const, ForAll, Function, If, Implies, Not, Or
+from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
 from .claims import Claim, Refutation
 from .concrete_runs import started, world_of
 from .conditions import Condition
 from .counting import NUMBERS, Int, Number, Senders, a, larger, number, some_senders
-from .mutual_exclusion import TIMES, Token, some_token, time
-from .pasts import (
-    MESSAGES,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    after_delivery,
-    after_send,
-    causal_order,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .enabled import undelivered
+from .mutual_exclusion import TIMES, Token, some_token, take_token, time
+from .pasts import MESSAGES, Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, sender, some_pasts, x
+from .safety import RELIABLE, M, delivered_in_order, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -79,7 +59,7 @@ def some_state() -> Serialised:
 def initial(s: Serialised) -> z3.BoolRef:
     """Nothing has happened."""
     nothing = And(ForAll([p, d, m], Not(s.last(p, d, m))), ForAll([p, a], s.SR(p, a) == 0))
-    return And(initially(s.pasts), s.senders.initially(), s.token.initially(), nothing)
+    return And(s.pasts.initially(), s.senders.initially(), s.token.initially(), nothing)
 
 
 def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -90,7 +70,7 @@ def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
 
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         senders=s.senders.after_send(i, M),
         token=s.token.after_send(i, M),
         last=lambda p, d, m: If(p == i, last(d, m), s.last(p, d, m)),
@@ -99,7 +79,7 @@ def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
     )
     alone = steps("s1", s.token.takes(i, M), time(M) == s.token.turn(i) + 1)
     remembered = ForAll([d], latest_to_before(M, d) == s.latest_to(d))
-    guard = And(may_send(s.pasts, i, M), s.senders.takes(i, M), Not(dest(M, i)), alone, remembered)
+    guard = And(s.pasts.may_send(i, M), s.senders.takes(i, M), Not(dest(M, i)), alone, remembered)
     return Action("send", guard, after)
 
 
@@ -108,16 +88,11 @@ def ready(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     return ForAll([m], Implies(s.names(M, j, m), number(m) <= s.SR(j, sender(m))))
 
 
-def in_transit(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
-    return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
-
-
 def receive(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """j receives and delivers M."""
     SR = lambda p, a: If(And(p == j, a == sender(M)), larger(s.SR(p, a), number(M)), s.SR(p, a))  # noqa: E731
-    after = replace(s, pasts=after_delivery(s.pasts, j, M), SR=steps("d2", SR, s.SR))
-    return Action("delivery", And(in_transit(s, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
+    after = replace(s, pasts=s.pasts.after_delivery(j, M), SR=steps("d2", SR, s.SR))
+    return Action("delivery", And(undelivered(s.pasts, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
 
 
 def pass_on(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -125,11 +100,6 @@ def pass_on(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEP
     last = lambda d, m: steps("m1", s.last(i, d, m), BoolVal(False))  # noqa: E731
     after = replace(s, token=s.token.passed(i, j), last=lambda p, d, m: If(p == j, last(d, m), s.last(p, d, m)))
     return Action("passing the token", And(s.token.holds(i), i != j), after)
-
-
-def take_token(s: Serialised, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """m2: j takes the token."""
-    return Action("taking the token", s.token.coming(j), replace(s, token=s.token.taken(j)))
 
 
 def facts(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
@@ -158,18 +128,11 @@ def facts(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
          ForAll([d, m, x], Implies(And(delivered(d, x, d), to_d, time(m) < time(x)), delivered(d, m, d)))),
         ("what happened before was sent before",
          ForAll([m, x], Implies(And(sent(x), hb(m, x)), time(m) < time(x)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
-def invariant(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of serialised multicast."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]
-
-
 S = some_state()
-i, j = Const("i", Process), Const("j", Process)
-M, M1, M2 = Const("M", Message), Const("M1", Message), Const("M2", Message)
 
 
 def named_delivered(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
@@ -189,7 +152,7 @@ INDUCTION = WitnessedInduction(
     S,
     (*MESSAGES, *NUMBERS, *TIMES),
     initial,
-    invariant,
+    with_pasts(facts),
     lambda s, steps: (
         send(s, i, M, steps),
         receive(s, j, M, steps),
@@ -197,7 +160,6 @@ INDUCTION = WitnessedInduction(
         take_token(s, j, steps),
     ),
     named_delivered,
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
 )
 KNOWN = INDUCTION.hypotheses
 
@@ -205,10 +167,9 @@ KNOWN = INDUCTION.hypotheses
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the paper; the next of the messages to a process is ready; there are n pairs."""
     delivered = S.pasts.delivered
-    ordered = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("serialised multicast: M is delivered before M'", ordered, delivered(j, M1, j))
+    yield delivered_in_order("serialised multicast: M is delivered before M'", INDUCTION)
     earlier = ForAll([m], Implies(And(S.pasts.sent(m), dest(m, j), time(m) < time(M)), delivered(j, m, j)))
-    next = (*KNOWN, in_transit(S, j, M), earlier)
+    next = (*KNOWN, undelivered(S.pasts, j, M), earlier)
     yield Condition("serialised multicast: the next message to a process is ready", next, ready(S, j, M))
     two = (*KNOWN, S.pasts.sent(x), S.names(x, d, m), S.names(x, d, n))
     yield Condition("serialised multicast: a copy names one message for each process", two, m == n)
@@ -231,7 +192,7 @@ def own_vectors() -> list[Condition]:
         lambda s: send(s, one, a), lambda s: send(s, one, b), lambda s: pass_on(s, one, two, alone),
         lambda s: take_token(s, two), deliver, lambda s: send(s, two, c), lambda s: receive(s, three, c),
     ])  # fmt: skip
-    return [run.condition("KS-26a: causal order", causal_order(run.state.pasts))]
+    return [run.condition("KS-26a: causal order", run.state.pasts.causal_order())]
 
 
 OWN = ("serialised-multicast", "--reading", "KS-26a", "--processes", "3", "--sends", "3", "--property", "CausalOrder")
@@ -240,7 +201,7 @@ CLAIMS = (
           "serialised multicast: n pairs, of the latest message to each destination, suffice", (INDUCTION,),
           safe_and_live,
           assumptions=(
-              "no copy is lost or duplicated; channels need not be FIFO",
+              RELIABLE,
               "sends under mutual exclusion, which hands the vector over (KS-26b)",
               "no process sends to itself",
           ),

@@ -6,20 +6,20 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 
 import z3
-from z3 import And, Consts, ForAll, Implies
+from z3 import And, ForAll, Implies
 
 from . import ks_short_chains as short
 from .claims import Claim, Refutation
-from .concrete_runs import Run, World, started
+from .concrete_runs import Run, World, started, world_of
 from .conditions import Condition
 from .ks_short_chains import Chains, Reading, had, known_before, up_to
 from .lemmas import InductionByLemmas
-from .pasts import MESSAGES, Message, Process, before, dest, m
+from .pasts import MESSAGES, Message, before, dest, m
+from .safety import M1, RELIABLE, M, i, j
 from .steps import ALL_STEPS, Action, Steps
 
 S = short.some_state()
-i, j = Consts("i j", Process)
-M, M1, link = Consts("M M1 link", Message)
+link = z3.Const("link", Message)
 BOTH = Reading(records_column=True)
 
 
@@ -80,7 +80,7 @@ def run_of(world: World, reading: Reading, steps: Sequence[tuple[str, int, str]]
 
 def without_itself() -> Sequence[Condition]:
     """1 sends a to 2 and 3: the copy to 2 does not say that a goes to 3, to which 2 sends b, delivered before a."""
-    w = World(3, {"a": (1, frozenset({2, 3})), "b": (2, frozenset({3}))})
+    w = world_of(a=(1, {2, 3}), b=(2, {3}))
     steps = [("send", 1, "a"), ("receive", 2, "a"), ("send", 2, "b"), ("receive", 3, "b")]
     run = run_of(w, Reading(counts_itself=False), steps)
     return [run.condition("KS-23senda: chains of two", short.ordered(run.state))]
@@ -88,7 +88,7 @@ def without_itself() -> Sequence[Condition]:
 
 def without_own() -> Sequence[Condition]:
     """1 sends a and b to 2, which delivers b first."""
-    w = World(3, {"a": (1, frozenset({2})), "b": (1, frozenset({2}))})
+    w = world_of(a=(1, {2}), b=(1, {2}))
     run = run_of(w, Reading(names_own=False), [("send", 1, "a"), ("send", 1, "b"), ("receive", 2, "b")])
     return [run.condition("KS-23ownb: chains of one", short.ordered(run.state))]
 
@@ -102,14 +102,8 @@ def longer() -> Sequence[Condition]:
     return [run.condition("L8 for chains of three", run.state.got(w.process(4), w.message("a")))]
 
 
-def nothing(steps: Steps) -> Iterable[Condition]:
-    """No condition: nothing is repaired."""
-    return ()
-
-
 SCRIPT = Path(__file__).parent / "scripts" / "chain_of_three.txt"
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, Lemma 8"
-RELIABLE = "no copy is lost or duplicated; channels need not be FIFO"
 CHECK = ("chains-two", "--processes", "3", "--property", "C-KS-L8", "--reading")
 CLAIMS: tuple[Claim, ...] = (
     Claim(
@@ -139,8 +133,6 @@ CLAIMS: tuple[Claim, ...] = (
         "KS-23senda",
         SOURCE,
         "(1) may leave out the message that carries it",
-        (),
-        nothing,
         refutation=Refutation(without_itself, (*CHECK, "KS-23senda", "--sends", "2"), 4),
         repaired="it counts (KS-23sendb): C-KS-L8",
     ),
@@ -148,8 +140,6 @@ CLAIMS: tuple[Claim, ...] = (
         "KS-23ownb",
         SOURCE,
         "(2) may leave out the sender's own latest message to j",
-        (),
-        nothing,
         refutation=Refutation(without_own, (*CHECK, "KS-23ownb", "--sends", "2", "--dests", "unicast"), 3),
         repaired="it is named (KS-23owna): C-KS-L8",
     ),
@@ -157,8 +147,6 @@ CLAIMS: tuple[Claim, ...] = (
         "KS-23three",
         SOURCE,
         "the same identifiers order chains of three messages",
-        (),
-        nothing,
         refutation=Refutation(longer, ("chains-two", "--scenario", str(SCRIPT), "--property", "CausalOrder"), 6),
         repaired="chains of at most two: C-KS-L8",
     ),

@@ -14,13 +14,12 @@ from z3 import And, Const, Exists, ForAll, Function, If, Implies, Ints, Not
 from .claims import Claim, Refutation
 from .concrete_runs import world_of
 from .conditions import Condition
-from .ks_paths import claim
-from .ks_readings import run_of, snd
-from .ks_safety import KNOWN, NO_SELF, RELIABLE, S
-from .pasts import Message, Process, d, dest, m, n, p, sender, x
+from .ks_readings import check, run_of, snd
+from .ks_safety import KNOWN, NO_SELF, S, claim
+from .pasts import Message, Process, d, dest, e, m, n, p, sender, x
+from .safety import RELIABLE
 from .steps import Steps
 
-e = Const("e", Process)
 left = Const("left", Process)
 named = Const("named", Message)
 place = Function("place", Process, Message, Process)
@@ -61,8 +60,8 @@ def per_sender() -> Sequence[Condition]:
     """1 sends to 2, to 3 and to 2 again. Of three processes the last copy names two in entries of 1, each in an entry
     with one destination, whose complement is larger."""
     w = world_of(a=(1, {2}), b=(1, {3}), c=(1, {2}))
-    s = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), snd(w, 1, "c")]).state
     run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), snd(w, 1, "c")])
+    s = run.state
     two, three = w.process(2), w.process(3)
     c = w.message("c")
     union = [
@@ -101,9 +100,7 @@ CLAIMS: tuple[Claim, ...] = (
         "Section 6.2",
         "complement encoding gives `0 <= nd_i <= n/2`",
         per_entry,
-        refutation=Refutation(
-            per_sender, ("ks-complement", "--sends", "3", "--reading", "KS-4a", "--property", "C-KS-S4"), 3
-        ),
+        refutation=Refutation(per_sender, check("KS-4a", "C-KS-S4", "ks-complement"), 3),
         repaired="each entry transmits at most n/2 ids (KS-4c)",
     ),
 )

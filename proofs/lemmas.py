@@ -13,11 +13,13 @@ from .pasts import Message, Process, m, p
 
 @dataclass(frozen=True)
 class InductionByLemmas(Induction[State]):
-    """An induction whose witnesses are looked for among few processes and messages."""
+    """An induction whose witnesses are looked for among `witness_size` processes and as many messages."""
+
+    witness_size: int = 3
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
         """The same as of any induction, with few processes and messages: such a model is found at once."""
-        return [(name, (*formulas, *few())) for name, formulas in super().witnesses()]
+        return [(name, (*formulas, *few(self.witness_size))) for name, formulas in super().witnesses()]
 
 
 def few(count: int = 3) -> tuple[z3.BoolRef, z3.BoolRef]:

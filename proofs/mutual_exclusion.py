@@ -9,12 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from typing import Any
 
 import z3
 from z3 import And, ForAll, Function, If, Implies, Not, Or
 
 from .counting import Int, Number, v
 from .pasts import Bool, Message, Process, Relation, m, n, p, q
+from .steps import ALL_STEPS, Action, Steps
 
 time = Function("time", Message, Int)
 """The first message of the system has 1."""
@@ -92,3 +94,8 @@ def some_token() -> Token:
         Function("turn", Process, Int),
         Function("nth_sent", Int, Message),
     )
+
+
+def take_token(s: Any, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action m2: j takes the token. `s` is a state with a field `token`."""
+    return Action("taking the token", s.token.coming(j), replace(s, token=s.token.taken(j)))

@@ -23,17 +23,12 @@ from .pasts import (
     Pasts,
     Process,
     Relation,
-    after_delivery,
-    after_send,
     before,
     d,
     delivered_before,
     dest,
-    facts_of_pasts,
     hb,
-    initially,
     m,
-    may_send,
     n,
     p,
     sender,
@@ -75,7 +70,7 @@ S = HeldBack(some_pasts(), Function("transmitted", Message, Bool))
 
 def initial(s: HeldBack) -> z3.BoolRef:
     """Nothing has happened."""
-    return And(initially(s.pasts), ForAll([m], Not(s.transmitted(m))))
+    return And(s.pasts.initially(), ForAll([m], Not(s.transmitted(m))))
 
 
 def has_permission(s: HeldBack, M: z3.ExprRef) -> z3.BoolRef:
@@ -95,7 +90,7 @@ def is_next(s: HeldBack, M: z3.ExprRef) -> z3.BoolRef:
 
 def send(s: HeldBack, M: z3.ExprRef) -> Action:
     """The application sends M."""
-    return Action("send", may_send(s.pasts, sender(M), M), replace(s, pasts=after_send(s.pasts, sender(M), M)))
+    return Action("send", s.pasts.may_send(sender(M), M), replace(s, pasts=s.pasts.after_send(sender(M), M)))
 
 
 def transmit(s: HeldBack, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
@@ -106,7 +101,7 @@ def transmit(s: HeldBack, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
 
 def deliver(s: HeldBack, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
     """M is delivered, if `rule` allows it."""
-    return Action("delivery", And(s.transmitted(M), rule), replace(s, pasts=after_delivery(s.pasts, receiver(M), M)))
+    return Action("delivery", And(s.transmitted(M), rule), replace(s, pasts=s.pasts.after_delivery(receiver(M), M)))
 
 
 def actions(s: HeldBack, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
@@ -120,9 +115,8 @@ def actions(s: HeldBack, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
 
 def basic_facts(s: HeldBack) -> Named:
     """Facts that hold whatever the rules are: the theory of pasts without its parts on covering and choosing."""
-    unused = ("cover", "newest", "latest")
     return [
-        *((name, fact) for name, fact in facts_of_pasts(s.pasts) if not any(word in name for word in unused)),
+        *s.pasts.basic_facts(),
         ("a transmitted message is sent", ForAll([m], Implies(s.transmitted(m), s.pasts.sent(m)))),
         ("a delivered message is transmitted", ForAll([m], Implies(s.delivered(m), s.transmitted(m)))),
     ]

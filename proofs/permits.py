@@ -17,13 +17,12 @@ from z3 import And, BoolVal, ForAll, Function, If, Implies, IntSort, Not, Or
 
 from . import permission
 from .claims import Claim, Named
+from .counting import Number, number
 from .lemmas import InductionByLemmas
 from .pasts import Bool, Message, Process, Relation, before, delivered_before, k, m, n, p, q, sender
 from .permission import UNICAST, HeldBack, M, obeys_both_rules, receiver
 from .steps import Action, Steps
 
-Numbers = Callable[..., z3.ArithRef]
-number = Function("number", Message, IntSort())
 NUMBERED = (
     *permission.UNICASTS,
     ("numbers start at 1", ForAll([m], number(m) >= 1)),
@@ -36,9 +35,9 @@ class Permits(HeldBack):
     """ls(p, d), ld(p, s), predecessor(m): as in the pseudo-code. needs(m): m needs a permit (it is eager). acked(m):
     its sender has its acknowledgement. granted(m): its permit is sent. permitted(m): its receiver has that permit."""
 
-    ls: Numbers
-    ld: Numbers
-    predecessor: Numbers
+    ls: Number
+    ld: Number
+    predecessor: Number
     needs: Relation
     acked: Relation
     granted: Relation
@@ -65,7 +64,7 @@ def adding(relation: Relation, M: z3.ExprRef) -> Relation:
     return lambda m: Or(m == M, relation(m))
 
 
-def setting(table: Numbers, owner: z3.ExprRef, other: z3.ExprRef, value: z3.ExprRef) -> Numbers:
+def setting(table: Number, owner: z3.ExprRef, other: z3.ExprRef, value: z3.ExprRef) -> Number:
     """The table after `owner` has set its entry for `other`."""
     return lambda p, q: If(And(p == owner, q == other), value, table(p, q))
 

@@ -17,17 +17,11 @@ from .pasts import (
     Message,
     Pasts,
     Process,
-    after_delivery,
-    after_send,
-    causal_order,
     d,
     delivered_before,
     dest,
-    facts_of_pasts,
     hb,
-    initially,
     m,
-    may_send,
     n,
     p,
     q,
@@ -67,7 +61,7 @@ def some_state() -> PRS:
 def initial(s: PRS) -> z3.BoolRef:
     """Nothing has happened, all counts are 0, and CB is empty."""
     zero = ForAll([p, q, d], And(s.DELIV(p, q, d) == 0, s.CB(p, q, d) == 0))
-    return And(initially(s.pasts), s.senders.initially(), zero)
+    return And(s.pasts.initially(), s.senders.initially(), zero)
 
 
 def preceded(CB: Number, M: z3.ExprRef) -> Number:
@@ -81,13 +75,13 @@ def snd(s: PRS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
     CB = steps("s3", preceded(before, M), before)
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         senders=s.senders.after_send(i, M),
         CB=lambda p, d, a: If(p == i, CB(d, a), s.CB(p, d, a)),
         CBM=lambda x, d, a: If(x == M, steps("s2", before(d, a), IntVal(0)), s.CBM(x, d, a)),
     )
     numbered = steps("s1", s.senders.takes(i, M), number(M) == s.senders.count(i))
-    return Action("send", And(may_send(s.pasts, i, M), numbered, Not(dest(M, i))), after)
+    return Action("send", And(s.pasts.may_send(i, M), numbered, Not(dest(M, i))), after)
 
 
 def in_transit(s: PRS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -125,7 +119,7 @@ def rcv(s: PRS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
     after = replace(
         s,
-        pasts=after_delivery(s.pasts, j, M),
+        pasts=s.pasts.after_delivery(j, M),
         DELIV=lambda p, k, l: If(p == j, DELIV(k, l), s.DELIV(p, k, l)),
         CB=lambda p, d, a: If(p == j, CB(d, a), s.CB(p, d, a)),
     )
@@ -170,10 +164,5 @@ def facts(s: PRS) -> list[tuple[str, z3.BoolRef]]:
         ("the own row of CB counts what is delivered here, as DELIV does",
          ForAll([p, a], s.CB(p, p, a) == s.DELIV(p, a, p))),
         ("no process sends to itself", ForAll([x], Implies(sent(x), Not(dest(x, sender(x)))))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
-
-
-def invariant(s: PRS) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of PRS."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]

@@ -5,31 +5,28 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-import z3
-from z3 import And, Consts, ForAll, Implies, Not, Or
+from z3 import And, ForAll, Implies, Not, Or
 
 from . import prs
 from .claims import Claim, Refutation
-from .concrete_runs import Step, started, world_of
+from .concrete_runs import P1, P2, A, B, Step, started, world_of
 from .conditions import Condition
 from .counting import NUMBERS, a, number
-from .enabled import is_due, undelivered, waits
-from .pasts import MESSAGES, Message, Process, d, dest, hb, latest_before, m, may_send, p, required_before, sender, x
+from .enabled import is_due, undelivered
+from .pasts import MESSAGES, d, dest, hb, latest_before, m, p, required_before, sender, x
+from .safety import M1, RELIABLE, M, delivered_in_order, i, j, send_or_deliver, waiting_copy, with_pasts
 from .steps import Steps
 from .witnessed import WitnessedInduction
 
 S = prs.some_state()
-i, j = Consts("i j", Process)
-M, M1, M2 = Consts("M M1 M2", Message)
 
 INDUCTION = WitnessedInduction(
     "PRS",
     S,
     (*MESSAGES, *NUMBERS),
     prs.initial,
-    prs.invariant,
-    lambda s, steps: (prs.snd(s, i, M, steps), prs.rcv(s, j, M, steps)),
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
+    with_pasts(prs.facts),
+    send_or_deliver(prs.snd, prs.rcv),
     lemmas=lambda s, action: [
         ("of what went to j before the send of a copy that passes d1, the latest is delivered",
          ForAll([m], Implies(And(hb(m, M), dest(m, j)), s.pasts.delivered(j, latest_before(M, m, j), j)))),
@@ -38,19 +35,12 @@ INDUCTION = WitnessedInduction(
     ] if action.name == "delivery" else [],
 )  # fmt: skip
 KNOWN = INDUCTION.hypotheses
-ASSUMED = ("no copy is lost or duplicated; channels need not be FIFO", "no process sends to itself (PRS-1a)")
-
-
-def a_wait() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """A copy waits."""
-    yield "PRS: a copy waits", (*KNOWN, *waits(S.pasts, j, M, prs.rcv(S, j, M).guard))
+ASSUMED = (RELIABLE, "no process sends to itself (PRS-1a)")
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
-    delivered = S.pasts.delivered
-    before = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("PRS: M2 is delivered at j, M1 goes to j and was sent before M2", before, delivered(j, M1, j))
+    yield delivered_in_order("PRS: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     here = (*KNOWN, due)
     count = S.CBM(M, j, a)
@@ -65,7 +55,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
     guard = prs.rcv(S, j, M, steps).guard
     yield Condition("PRS: a copy is delivered once", (guard,), undelivered(S.pasts, j, M))
     yield Condition("PRS: what is due is ready", (due, reached), guard)
-    sends = (may_send(S.pasts, i, M), S.senders.takes(i, M), Not(dest(M, i)))
+    sends = (S.pasts.may_send(i, M), S.senders.takes(i, M), Not(dest(M, i)))
     yield Condition("PRS: no send waits", sends, prs.snd(S, i, M, steps).guard)
 
 
@@ -91,10 +81,6 @@ def learned(steps: Steps) -> Iterable[Condition]:
     yield Condition("PRS: what is known to be delivered is pruned", (*KNOWN, *known), S.DELIV(p, a, d) < S.CB(p, d, a))
 
 
-P1, P2, P3 = Consts("P1 P2 P3", Process)
-A, B = Consts("A B", Message)
-
-
 def covered_in_broadcast() -> list[Condition]:
     """P2 broadcasts A; P1 delivers it and broadcasts B; P2 delivers B. B covers A for P3, and P2 has both pairs."""
     steps: list[Step[prs.PRS]] = [
@@ -116,7 +102,7 @@ CLAIMS = (
     Claim("C-B-1-PRS", SOURCE, "PRS: safety and liveness", (INDUCTION,), safe_and_live,
           assumptions=ASSUMED, on_paper=("minimal", "fairness"), 
           steps=tuple(label for label in prs.LABELS if label not in ("d3", "d6")),
-          witness=a_wait,
+          witness=waiting_copy("PRS", INDUCTION, prs.rcv),
           formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
     Claim("C-B-3", SOURCE,
           "PRS: direct dependencies per destination suffice",

@@ -14,32 +14,13 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Const, Exists, ForAll, Function, If, Implies, Not, Or
 
+from .bss import to_all
 from .claims import Claim
 from .concrete_runs import World, started
 from .conditions import Condition
-from .pasts import (
-    MESSAGES,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    after_delivery,
-    after_send,
-    causal_order,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .enabled import undelivered
+from .pasts import MESSAGES, Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, sender, some_pasts, x
+from .safety import RELIABLE, M, delivered_in_order, j, send_or_deliver, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -75,7 +56,7 @@ def some_state() -> Psync:
 
 def initial(s: Psync) -> z3.BoolRef:
     """Nothing has happened, and the views are empty."""
-    return And(initially(s.pasts), ForAll([p, m], Not(s.G(p, m))))
+    return And(s.pasts.initially(), ForAll([p, m], Not(s.G(p, m))))
 
 
 def leaf(s: Psync, p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
@@ -83,29 +64,19 @@ def leaf(s: Psync, p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
     return And(s.G(p, m), Not(Exists([ln_], And(s.G(p, ln_), s.edge(p, ln_, m)))))
 
 
-def to_all(M: z3.ExprRef) -> z3.BoolRef:
-    """M goes to all but its sender."""
-    return ForAll([d], dest(M, d) == (d != sender(M)))
-
-
 def send(s: Psync, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """i sends M to all others, with the leaves of its view; M is then the only leaf."""
     named = lambda m: steps("s1", leaf(s, i, m), BoolVal(False))  # noqa: E731
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         G=lambda p, m: Or(s.G(p, m), steps("s2", And(p == i, m == M), BoolVal(False))),
         edge=lambda p, n, m: If(And(p == i, n == M), named(m), s.edge(p, n, m)),
         names=lambda x, m: If(x == M, named(m), s.names(x, m)),
         above=lambda p, m: If(p == i, M, s.above(p, m)),
     )
     remembered = ForAll([m], above_before(M, m) == s.above(i, m))
-    return Action("send", And(may_send(s.pasts, i, M), to_all(M), remembered), after)
-
-
-def in_transit(s: Psync, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
-    return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
+    return Action("send", And(s.pasts.may_send(i, M), to_all(M), remembered), after)
 
 
 def ready(s: Psync, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -121,12 +92,12 @@ def receive(s: Psync, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) ->
 
     after = replace(
         s,
-        pasts=after_delivery(s.pasts, j, M),
+        pasts=s.pasts.after_delivery(j, M),
         G=lambda p, m: Or(s.G(p, m), steps("d2", And(p == j, m == M), BoolVal(False))),
         edge=lambda p, n, m: If(And(p == j, n == M), s.names(M, m), s.edge(p, n, m)),
         above=lambda p, m: If(p == j, above(m), s.above(p, m)),
     )
-    return Action("delivery", And(in_transit(s, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
+    return Action("delivery", And(undelivered(s.pasts, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
 
 
 def facts(s: Psync) -> list[tuple[str, z3.BoolRef]]:
@@ -149,18 +120,11 @@ def facts(s: Psync) -> list[tuple[str, z3.BoolRef]]:
                                                             Or(m == named_above, hb(m, named_above)))))),
         ("what a process knows to be sent to it is delivered",
          ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
-def invariant(s: Psync) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of Psync."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]
-
-
 S = some_state()
-i, j = Const("i", Process), Const("j", Process)
-M, M1, M2 = Const("M", Message), Const("M1", Message), Const("M2", Message)
 
 
 def known_there(s: Psync, action: Action) -> list[tuple[str, z3.BoolRef]]:
@@ -175,14 +139,7 @@ def known_there(s: Psync, action: Action) -> list[tuple[str, z3.BoolRef]]:
 
 
 INDUCTION = WitnessedInduction(
-    "Psync",
-    S,
-    MESSAGES,
-    initial,
-    invariant,
-    lambda s, steps: (send(s, i, M, steps), receive(s, j, M, steps)),
-    known_there,
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
+    "Psync", S, MESSAGES, initial, with_pasts(facts), send_or_deliver(send, receive), known_there
 )
 KNOWN = INDUCTION.hypotheses
 
@@ -190,10 +147,9 @@ KNOWN = INDUCTION.hypotheses
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
     delivered = S.pasts.delivered
-    before = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("Psync: M2 is delivered at j, M1 goes to j and was sent before M2", before, delivered(j, M1, j))
+    yield delivered_in_order("Psync: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
-    yield Condition("Psync: what is due is ready", (*KNOWN, in_transit(S, j, M), due), ready(S, j, M))
+    yield Condition("Psync: what is due is ready", (*KNOWN, undelivered(S.pasts, j, M), due), ready(S, j, M))
 
 
 def one_of_each(steps: Steps) -> Iterable[Condition]:
@@ -218,10 +174,7 @@ def one_of_every_participant() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
 
 
 SOURCE = "Peterson, Buchholz, Schlichting 1989, in the form of models/README.md"
-ASSUMED = (
-    "no copy is lost or duplicated; channels need not be FIFO",
-    "every message goes to all participants (PS-1a)",
-)
+ASSUMED = (RELIABLE, "every message goes to all participants (PS-1a)")
 CLAIMS = (
     Claim("C-B-1-PSYNC", SOURCE, "Psync: safety and liveness", (INDUCTION,), safe_and_live, assumptions=ASSUMED,
           on_paper=("minimal", "fairness"), steps=LABELS,

@@ -12,25 +12,7 @@ import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal, Not
 
 from .counting import Channels, Int, Number, a, index, larger, some_channels
-from .pasts import (
-    Message,
-    Pasts,
-    Process,
-    after_delivery,
-    after_send,
-    causal_order,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .pasts import Message, Pasts, Process, d, dest, hb, m, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
 LABELS = ("s1", "s2", "d1", "d3", "d4", "d5")
@@ -62,7 +44,7 @@ def some_state() -> RST:
 def initial(s: RST) -> z3.BoolRef:
     """Nothing has happened, and all counters are 0."""
     return And(
-        initially(s.pasts),
+        s.pasts.initially(),
         s.channels.initially(),
         ForAll([p, a, d], And(s.SENT(p, a, d) == 0, s.DELIV(p, a) == 0)),
     )
@@ -81,12 +63,12 @@ def snd(s: RST, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         channels=s.channels.after_send(i, M),
         SENT=lambda p, a, d: If(p == i, SENT(a, d), s.SENT(p, a, d)),
         ST=lambda x, a, d: If(x == M, steps("s1", s.SENT(i, a, d), IntVal(0)), s.ST(x, a, d)),
     )
-    return Action("send", And(may_send(s.pasts, i, M), s.channels.takes(i, M), Not(dest(M, i))), after)
+    return Action("send", And(s.pasts.may_send(i, M), s.channels.takes(i, M), Not(dest(M, i))), after)
 
 
 def in_transit(s: RST, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -128,7 +110,7 @@ def rcv(
     DELIV = lambda p, a: plus_one(s.DELIV(p, a), And(p == j, a == i))  # noqa: E731
     after = replace(
         s,
-        pasts=after_delivery(s.pasts, j, M),
+        pasts=s.pasts.after_delivery(j, M),
         SENT=lambda p, a, d: If(p == j, SENT(a, d), s.SENT(p, a, d)),
         DELIV=steps("d3", DELIV, s.DELIV),
     )
@@ -159,10 +141,5 @@ def facts(s: RST) -> list[tuple[str, z3.BoolRef]]:
         ("what a process knows to be sent to it is delivered",
          ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
         ("no process sends to itself", ForAll([x], Implies(sent(x), Not(dest(x, sender(x)))))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
-
-
-def invariant(s: RST) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of RST."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]

@@ -17,8 +17,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 import z3
-from z3 import And, BoolVal, Consts, ForAll, Function, If, Implies, IntSort, Not, Or
+from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
+from .counting import Int, Number, a, index, larger, v
 from .pasts import Bool, Message, Process, Relation, d, dest, hb, m, n, p, sender, x
 from .steps import ALL_STEPS, Action, Steps
 
@@ -27,17 +28,11 @@ LABELS = (
     "x2", "x2 reset", "x2 count", "x3", "x3 count",
 )  # fmt: skip
 
-Int = IntSort()
-a, b = Consts("a b", Process)
-v = z3.Const("v", Int)
-
+b = z3.Const("b", Process)
 user = Function("user", Message, Bool)
 """user(m): m is a message of the application; else it is an extra message, which has one destination."""
-index = Function("index", Message, Process, Int)
 holder_before = Function("holder_before", Message, Message, Process, Message)
 """holder_before(x, m, d): what `holder` is at the sender of x just before it sends x."""
-
-Number = Callable[..., z3.ArithRef]
 
 
 @dataclass(frozen=True)
@@ -79,11 +74,6 @@ def initial(s: SA) -> z3.BoolRef:
         ForAll([a, b], And(s.count(a, b) == 0, s.DELIV(a, b) == 0)),
         ForAll([p, a, b], s.M(p, a, b) == 0),
     )
-
-
-def larger(left: z3.ArithRef, right: z3.ArithRef) -> z3.ArithRef:
-    """The maximum."""
-    return If(left >= right, left, right)
 
 
 def satisfied(s: SA, M: Number, b: z3.ExprRef) -> z3.BoolRef:

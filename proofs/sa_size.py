@@ -19,8 +19,8 @@ from z3 import And, ForAll, Function, If, Implies, Int, Ints, IntSort, Not, Or
 
 from .claims import Claim, Refutation
 from .conditions import Condition
+from .counting import Number, a
 from .pasts import Process, d, dest, p, sender
-from .sa import Number, a
 from .sa_theorems import COUNTED, INDUCTION, KNOWN, NO_SELF, RELIABLE, S, actions, i, j, x
 from .steps import Steps
 

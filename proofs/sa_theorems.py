@@ -14,11 +14,12 @@ import z3
 from z3 import And, Consts, ForAll, Function, Implies, Not, Or
 
 from . import rst, rst_theorems, sa
-from .claims import Claim, Induction
+from .claims import Claim, Induction, Paper
 from .conditions import Condition
+from .counting import Int, Number, index
 from .grounding import closed, distinct, functions, grounded
 from .pasts import Message, Process, d, dest, hb, m, n, p, sender
-from .sa import SA, Int, Number, index, satisfied, user
+from .sa import SA, satisfied, user
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -44,7 +45,9 @@ def small(formulas: tuple[z3.BoolRef, ...]) -> tuple[z3.BoolRef, ...]:
     return (*elements, *(grounded(formula, UNIVERSE) for formula in (*formulas, few)))
 
 
-INDUCTION: Induction[SA] = WitnessedInduction("SA", S, (), sa.initial, sa.invariant, actions, written=small)
+INDUCTION: Induction[SA] = WitnessedInduction(
+    "SA", S, (), sa.initial, sa.invariant, actions, small=lambda s: z3.BoolVal(True), written=small
+)
 KNOWN = INDUCTION.hypotheses
 RELIABLE = "no message, user or extra, is lost or duplicated; channels need not be FIFO"
 NO_SELF = "no process sends to itself (SA-8a)"
@@ -194,13 +197,7 @@ def a_delay() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     yield "SA DLY: a message waits", small((*delayed(), Not(sa.ready(S, j, x))))
 
 
-def claim(id: str, source: str, statement: str, conditions: object, **more: object) -> Claim:
-    """A claim of SA that rests on the invariant."""
-    source = f"Sanchez, Alvarez 2000, {source}"
-    assumptions = (RELIABLE, NO_SELF, COUNTED)
-    return Claim(id, source, statement, (INDUCTION,), conditions, assumptions=assumptions, **more)  # type: ignore[arg-type]
-
-
+claim = Paper("Sanchez, Alvarez 2000", (INDUCTION,), (RELIABLE, NO_SELF, COUNTED)).claim
 NEEDED = tuple(label for label in sa.LABELS if not label.endswith("reset"))
 """The resets are needed for the size alone: without them, more is asked for that is delivered already or waited for."""
 

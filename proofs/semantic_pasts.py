@@ -16,18 +16,15 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import z3
-from z3 import And, Consts, ForAll, Function, If, Implies, IntSort, Not, Or
+from z3 import And, Consts, ForAll, Function, If, Implies, Not, Or
 
+from .counting import Int, Number, a, larger, v
 from .pasts import Bool, Process, Relation, d, p, q
 from .steps import Steps
 
 Event = z3.DeclareSort("Event")
-Int = IntSort()
-Number = Callable[..., z3.ArithRef]
 
-a, b = Consts("a b", Process)
 e, f, g, x = Consts("e f g x", Event)
-v = z3.Const("v", Int)
 
 proc = Function("proc", Event, Process)
 num = Function("num", Event, Int)
@@ -90,11 +87,6 @@ def initially(s: SemanticPasts) -> z3.BoolRef:
         ForAll([p, e], Not(Or(s.past(p, e), s.delivered(p, e)))),
         ForAll([p, q], And(s.ECV(p, q) == 0, s.MCV(p, q) == 0, s.count(p, q) == 0)),
     )
-
-
-def larger(left: z3.ArithRef, right: z3.ArithRef) -> z3.ArithRef:
-    """The maximum."""
-    return If(left >= right, left, right)
 
 
 def depends_after(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef) -> z3.BoolRef:

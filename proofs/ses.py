@@ -15,29 +15,7 @@ import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, If, Implies, IntVal, Not, Or
 
 from .counting import Int, Number, Senders, a, larger, number, some_senders
-from .pasts import (
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    after_delivery,
-    after_send,
-    causal_order,
-    covered_before,
-    d,
-    dest,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .pasts import Bool, Message, Pasts, Process, Relation, covered_before, d, dest, hb, m, n, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
 LABELS = ("s1", "s2", "s3", "d1", "d3", "d4", "d5")
@@ -75,7 +53,7 @@ def some_state() -> SES:
 def initial(s: SES) -> z3.BoolRef:
     """Nothing has happened, the clocks are 0, and there are no pairs."""
     nothing = And(ForAll([p, a], s.T(p, a) == 0), ForAll([p, d], Not(s.has(p, d))))
-    return And(initially(s.pasts), s.senders.initially(), nothing)
+    return And(s.pasts.initially(), s.senders.initially(), nothing)
 
 
 def snd(s: SES, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -92,7 +70,7 @@ def snd(s: SES, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         senders=s.senders.after_send(i, M),
         T=lambda p, a: If(p == i, T(a), s.T(p, a)),
         has=lambda p, d: If(p == i, has(d), s.has(p, d)),
@@ -101,7 +79,7 @@ def snd(s: SES, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
         has_M=lambda x, d: If(x == M, steps("s2", s.has(i, d), BoolVal(False)), s.has_M(x, d)),
         VM=lambda x, d, a: If(x == M, s.V(i, d, a), s.VM(x, d, a)),
     )
-    return Action("send", And(may_send(s.pasts, i, M), s.senders.takes(i, M), Not(dest(M, i))), after)
+    return Action("send", And(s.pasts.may_send(i, M), s.senders.takes(i, M), Not(dest(M, i))), after)
 
 
 def in_transit(s: SES, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -143,7 +121,7 @@ def rcv(s: SES, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
     after = replace(
         s,
-        pasts=after_delivery(s.pasts, j, M),
+        pasts=s.pasts.after_delivery(j, M),
         T=lambda p, a: If(p == j, T(a), s.T(p, a)),
         has=lambda p, d: If(p == j, has(d), s.has(p, d)),
         V=lambda p, d, a: If(p == j, V(d, a), s.V(p, d, a)),
@@ -193,10 +171,5 @@ def facts(s: SES) -> list[tuple[str, z3.BoolRef]]:
         ("what a process knows to be sent to it is delivered",
          ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
         ("no process sends to itself", ForAll([x], Implies(sent(x), Not(dest(x, sender(x)))))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
-
-
-def invariant(s: SES) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of SES."""
-    return [*facts_of_pasts(s.pasts), *facts(s)]

@@ -4,46 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-import z3
-from z3 import And, Consts, ForAll, Implies, Not, Or
+from z3 import And, ForAll, Implies, Not, Or
 
 from . import ses
-from .claims import Claim, Refutation
-from .concrete_runs import Step, overtaken, world_of
+from .claims import Claim
+from .concrete_runs import P1, P2, P3, A, B, Step, overtaken, world_of
 from .conditions import Condition
 from .counting import NUMBERS, a, number
-from .enabled import is_due, undelivered, waits
-from .pasts import MESSAGES, Message, Process, covered_before, dest, hb, m, may_send, p, sender
+from .enabled import is_due, undelivered
+from .pasts import MESSAGES, covered_before, dest, hb, sender
+from .safety import M1, RELIABLE, M, delivered_in_order, i, j, send_or_deliver, unsafe_reading, waiting_copy, with_pasts
 from .steps import Steps
 from .witnessed import WitnessedInduction
 
 S = ses.some_state()
-i, j = Consts("i j", Process)
-M, M1, M2 = Consts("M M1 M2", Message)
 
 INDUCTION = WitnessedInduction(
-    "SES",
-    S,
-    (*MESSAGES, *NUMBERS),
-    ses.initial,
-    ses.invariant,
-    lambda s, steps: (ses.snd(s, i, M, steps), ses.rcv(s, j, M, steps)),
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
+    "SES", S, (*MESSAGES, *NUMBERS), ses.initial, with_pasts(ses.facts), send_or_deliver(ses.snd, ses.rcv)
 )
 KNOWN = INDUCTION.hypotheses
-ASSUMED = ("no copy is lost or duplicated; channels need not be FIFO", "no process sends to itself")
-
-
-def a_wait() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """A copy waits."""
-    yield "SES: a copy waits", (*KNOWN, *waits(S.pasts, j, M, ses.rcv(S, j, M).guard))
+ASSUMED = (RELIABLE, "no process sends to itself")
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
-    delivered, known = S.pasts.delivered, S.pasts.past
-    before = (*KNOWN, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("SES: M2 is delivered at j, M1 goes to j and was sent before M2", before, delivered(j, M1, j))
+    known = S.pasts.past
+    yield delivered_in_order("SES: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     here = (*KNOWN, due)
     counted = Or(And(hb(M1, M), dest(M1, j)), covered_before(M, M1, j))
@@ -61,12 +47,8 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
     guard = ses.rcv(S, j, M, steps).guard
     yield Condition("SES: a copy is delivered once", (guard,), undelivered(S.pasts, j, M))
     yield Condition("SES: what is due is ready", (due, reached), guard)
-    sends = (may_send(S.pasts, i, M), S.senders.takes(i, M), Not(dest(M, i)))
+    sends = (S.pasts.may_send(i, M), S.senders.takes(i, M), Not(dest(M, i)))
     yield Condition("SES: no send waits", sends, ses.snd(S, i, M, steps).guard)
-
-
-P1, P2, P3 = Consts("P1 P2 P3", Process)
-A, B = Consts("A B", Message)
 
 
 WITHOUT_D4 = Steps(frozenset({"d4"}))
@@ -81,9 +63,7 @@ without_d4 = overtaken(INDUCTION, world_of(A=(3, {1, 2}), B=(1, {2})), SES_1B, "
 CLAIMS = (
     Claim("C-B-1-SES", "Schiper, Eggli, Sandoz 1989, in the form of models/README.md", "SES: safety and liveness",
           (INDUCTION,), safe_and_live, assumptions=ASSUMED, on_paper=("minimal", "fairness"), steps=ses.LABELS,
-          witness=a_wait,
+          witness=waiting_copy("SES", INDUCTION, ses.rcv),
           formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
-    Claim("C-B-1-SES-1b", "models/README.md", "SES with the reading SES-1b preserves causal order",
-          assumptions=ASSUMED,
-          refutation=Refutation(without_d4, ("ses", "--reading", "SES-1b", "--processes", "3", "--sends", "3"), 4)),
+    unsafe_reading("SES", ASSUMED, "SES-1b", 4, without_d4),
 )  # fmt: skip

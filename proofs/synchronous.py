@@ -9,33 +9,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 import z3
-from z3 import And, BoolVal, Const, Exists, ForAll, Function, Implies, Not, Or
+from z3 import And, BoolVal, Exists, ForAll, Function, Implies, Not, Or
 
 from .claims import Claim
 from .conditions import Condition
-from .pasts import (
-    MESSAGES,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    after_delivery,
-    after_send,
-    causal_order,
-    d,
-    dest,
-    e,
-    facts_of_pasts,
-    hb,
-    initially,
-    m,
-    may_send,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
+from .enabled import undelivered
+from .pasts import MESSAGES, Bool, Pasts, Process, Relation, d, dest, e, hb, m, p, sender, some_pasts, x
+from .safety import M, delivered_in_order, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -61,7 +41,7 @@ def some_state() -> Synchronous:
 
 def initial(s: Synchronous) -> z3.BoolRef:
     """Nothing has happened, and nothing is awaited."""
-    return And(initially(s.pasts), ForAll([p, d], Not(Or(s.awaited(p, d), s.told(p, d)))))
+    return And(s.pasts.initially(), ForAll([p, d], Not(Or(s.awaited(p, d), s.told(p, d)))))
 
 
 def to_one(M: z3.ExprRef) -> z3.BoolRef:
@@ -72,35 +52,30 @@ def to_one(M: z3.ExprRef) -> z3.BoolRef:
 
 def meet(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """KS-27a: i sends M to j, which delivers it in the same step."""
-    sent = after_send(s.pasts, i, M)
-    after = replace(s, pasts=steps("d1", after_delivery(sent, j, M), sent))
-    return Action("rendezvous", And(may_send(s.pasts, i, M), to_one(M), dest(M, j)), after)
+    sent = s.pasts.after_send(i, M)
+    after = replace(s, pasts=steps("d1", sent.after_delivery(j, M), sent))
+    return Action("rendezvous", And(s.pasts.may_send(i, M), to_one(M), dest(M, j)), after)
 
 
 def send(s: Synchronous, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """KS-27b: i sends M, if nothing is awaited."""
     after = replace(
         s,
-        pasts=after_send(s.pasts, i, M),
+        pasts=s.pasts.after_send(i, M),
         awaited=lambda p, d: Or(s.awaited(p, d), steps("s3", And(p == i, dest(M, d)), BoolVal(False))),
     )
     free = steps("s1", ForAll([d], Not(s.awaited(i, d))), BoolVal(True))
-    return Action("send", And(may_send(s.pasts, i, M), to_one(M), free), after)
-
-
-def in_transit(s: Synchronous, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
-    return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
+    return Action("send", And(s.pasts.may_send(i, M), to_one(M), free), after)
 
 
 def receive(s: Synchronous, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """KS-27b: j delivers M at once, and tells its sender."""
     after = replace(
         s,
-        pasts=after_delivery(s.pasts, j, M),
+        pasts=s.pasts.after_delivery(j, M),
         told=lambda p, d: Or(s.told(p, d), steps("d2", And(p == sender(M), d == j), BoolVal(False))),
     )
-    return Action("delivery", in_transit(s, j, M), after)
+    return Action("delivery", undelivered(s.pasts, j, M), after)
 
 
 def hear(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -116,7 +91,7 @@ def facts(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
     arrives = Implies(And(s.pasts.sent(m), dest(m, d)), s.pasts.delivered(d, m, d))
     return [
         ("every message is delivered", ForAll([m, d], arrives)),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]
 
 
@@ -139,47 +114,40 @@ def facts_b(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
          ForAll([p, m, d], Implies(And(past(p, m), p != sender(m), dest(m, d)), delivered(d, m, d)))),
         ("what happened before a send is delivered",
          ForAll([x, m, d], Implies(And(sent(x), hb(m, x), dest(m, d)), delivered(d, m, d)))),
-        ("causal order", causal_order(s.pasts)),
+        ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
 
 
 S = some_state()
-i, j = Const("i", Process), Const("j", Process)
-M, M1, M2 = Const("M", Message), Const("M1", Message), Const("M2", Message)
 INDUCTION = WitnessedInduction(
     "synchronous",
     S,
     MESSAGES,
     initial,
-    lambda s: [*facts_of_pasts(s.pasts), *facts(s)],
+    with_pasts(facts),
     lambda s, steps: (meet(s, i, j, M, steps),),
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
 )
 INDUCTION_B = WitnessedInduction(
     "synchronous, with acknowledgements",
     S,
     MESSAGES,
     initial,
-    lambda s: [*facts_of_pasts(s.pasts), *facts_b(s)],
+    with_pasts(facts_b),
     lambda s, steps: (send(s, i, M, steps), receive(s, j, M, steps), hear(s, i, j, steps)),
-    small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j))),
 )
 
 
 def ordered(steps: Steps) -> Iterable[Condition]:
     """Causal order in the words of the paper; and a rendezvous waits for no other message."""
-    delivered = S.pasts.delivered
-    before = (*INDUCTION.hypotheses, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("KS-27a: M is delivered before M'", before, delivered(j, M1, j))
-    meeting = (*INDUCTION.hypotheses, may_send(S.pasts, i, M), to_one(M), dest(M, j))
+    yield delivered_in_order("KS-27a: M is delivered before M'", INDUCTION)
+    meeting = (*INDUCTION.hypotheses, S.pasts.may_send(i, M), to_one(M), dest(M, j))
     yield Condition("KS-27a: a send can take place at once", meeting, meet(S, i, j, M).guard)
 
 
 def ordered_b(steps: Steps) -> Iterable[Condition]:
     """The same; a copy waits for nothing, and a sender only for what is on its way."""
-    known, delivered = INDUCTION_B.hypotheses, S.pasts.delivered
-    before = (*known, delivered(j, M2, j), hb(M1, M2), dest(M1, j))
-    yield Condition("KS-27b: M is delivered before M'", before, delivered(j, M1, j))
+    known = INDUCTION_B.hypotheses
+    yield delivered_in_order("KS-27b: M is delivered before M'", INDUCTION_B)
     waits = (*known, S.awaited(i, j))
     moves = Or(hear(S, i, j).guard, Exists([m], And(sender(m) == i, receive(S, j, m).guard)))
     yield Condition("KS-27b: what a sender waits for can take place", waits, moves)

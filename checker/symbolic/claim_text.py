@@ -9,7 +9,7 @@ from typing import Any
 
 from precede.proofs.catalog import FILES
 from precede.proofs.claims import Claim
-from precede.proofs.pasts import facts_of_pasts, some_pasts
+from precede.proofs.pasts import Pasts, some_pasts
 from precede.proofs.steps import ALL_STEPS
 
 
@@ -25,11 +25,11 @@ def walk(claim: Claim, with_formulas: bool = False) -> Iterator[str]:
         refuted = [(c.name, c.goal) for c in claim.refutation.conditions()]
         parts.append(("conditions to refute", claim.refutation.conditions, refuted))
     parts.append(("conditions to prove", claim.conditions, [(c.name, c.goal) for c in claim.conditions(ALL_STEPS)]))
-    general = dict(facts_of_pasts(some_pasts()))
+    general = dict(some_pasts().facts())
     for one in claim.rests_on:
         facts = one.invariant(one.state)
         own = [(name, formula) for name, formula in facts if with_formulas or name not in general]
-        rest = [(f"and {len(facts) - len(own)} facts about all causal pasts ({_place(facts_of_pasts)})", None)]
+        rest = [(f"and {len(facts) - len(own)} facts about all causal pasts ({_place(Pasts.facts)})", None)]
         parts.append((f"the invariant {one.name}", one.invariant, own + rest * (len(own) < len(facts))))
     for title, function, named in parts:
         if named:

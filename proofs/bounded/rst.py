@@ -24,10 +24,6 @@ class RST(Algorithm):
         """Only RST-5b takes the destinations in an order."""
         return self.readings["RST-5"] == "a"
 
-    def start(self, messages: Messages) -> Bits:
-        """All counts are 0."""
-        return {}
-
     def send(self, messages: Messages, event: Event, before: Bits) -> After:
         """s1, s2."""
         SENT = matrix(messages, before)

@@ -13,7 +13,7 @@ import z3
 from mutated_modules import PACKAGE, Mutant, loaded
 from precede.proofs.claims import Claim, Induction
 from precede.proofs.conditions import Condition, decide, satisfiable
-from precede.proofs.pasts import facts_of_pasts, some_pasts
+from precede.proofs.pasts import some_pasts
 from precede.proofs.steps import ALL_STEPS
 
 
@@ -88,7 +88,7 @@ def fate(mutant: Mutant, seconds: float = 5.0) -> Fate:
     return Fate("survives" if changed else "unchanged")
 
 
-THEORY = frozenset(name for name, _ in facts_of_pasts(some_pasts()))
+THEORY = frozenset(name for name, _ in some_pasts().facts())
 
 
 def _theory(name: str) -> bool:

@@ -21,7 +21,6 @@ from precede.proofs import ks_chains, ks_chains_theorems
 from precede.proofs import ks_short_chains as short
 from precede.proofs.conditions import Condition, decide
 from precede.proofs.ks_chains_theorems import TOLD, true_of
-from precede.proofs.pasts import may_send
 from precede.proofs.steps import Steps
 from schedules import calls_of
 from step_comparison import SMALL, Tie, all_moves, first_difference, forgetful, start, updates, walks
@@ -188,7 +187,7 @@ def condition_of(name):
         ),
         pytest.param(
             "T8: what the copy to d names",
-            may_send(ks_chains.S.pasts, ks_chains.Y, ks_chains_theorems.M),
+            ks_chains.S.pasts.may_send(ks_chains.Y, ks_chains_theorems.M),
             marks=pytest.mark.sweep,
         ),
         ("T8: different facts, different links", ks_chains_theorems.DETERMINED[0]),

@@ -17,7 +17,7 @@ from precede.proofs import proving
 from precede.proofs.catalog import CLAIMS, ON_PAPER, OPEN
 from precede.proofs.claims import Claim, Refutation
 from precede.proofs.conditions import SEEDS, Answer, Condition, decide
-from precede.proofs.pasts import MESSAGES, after_send, facts_of_pasts, initially, may_send, some_pasts
+from precede.proofs.pasts import MESSAGES, some_pasts
 from precede.proofs.proving import Prover
 from slow_cases import quick
 
@@ -98,7 +98,7 @@ def test_a_refutation_is_a_run_of_the_python_model(id, capsys, tmp_path):
 def test_a_condition_that_does_not_hold_is_refuted_or_open_and_never_proved():
     pasts = some_pasts()
     given = tuple(formula for _, formula in MESSAGES)
-    verdicts = {decide(Condition(name, given, formula), seconds=1).verdict for name, formula in facts_of_pasts(pasts)}
+    verdicts = {decide(Condition(name, given, formula), seconds=1).verdict for name, formula in pasts.facts()}
     assert "proved" not in verdicts and "refuted" in verdicts
 
 
@@ -147,11 +147,11 @@ def test_the_theory_of_pasts_is_inductive_for_sends():
 
     i, M = z3.Const("i", Process), z3.Const("M", Message)
     given = tuple(formula for _, formula in MESSAGES)
-    known = tuple(formula for _, formula in facts_of_pasts(pasts))
-    for name, formula in facts_of_pasts(pasts):
-        assert decide(Condition(name, (*given, initially(pasts)), formula)).verdict == "proved"
-    for name, formula in facts_of_pasts(after_send(pasts, i, M)):
-        assert decide(Condition(name, (*given, *known, may_send(pasts, i, M)), formula)).verdict == "proved"
+    known = tuple(formula for _, formula in pasts.facts())
+    for name, formula in pasts.facts():
+        assert decide(Condition(name, (*given, pasts.initially()), formula)).verdict == "proved"
+    for name, formula in pasts.after_send(i, M).facts():
+        assert decide(Condition(name, (*given, *known, pasts.may_send(i, M)), formula)).verdict == "proved"
 
 
 @pytest.mark.sweep
