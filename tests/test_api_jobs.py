@@ -192,3 +192,9 @@ def test_a_signal_ends_tlc_and_then_reaches_the_callers_handler():
 def test_the_functions_import_neither_click_nor_spark():
     code = "import sys; from precede import *; print({'click', 'pyspark'} & {*sys.modules})"
     assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True).stdout == "set()\n"
+
+
+def test_check_does_not_load_the_other_jobs():
+    code = "import sys; from precede.checker.cli import run; run(['check', '--help']); print(*sys.modules)"
+    modules = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True).stdout.split()
+    assert "precede.checker.api.model_check" in modules and "precede.checker.api.jobs" not in modules

@@ -9,6 +9,7 @@ import signal
 import sys
 import warnings
 from collections.abc import Sequence
+from functools import cache
 from io import TextIOWrapper
 from types import FrameType
 
@@ -19,28 +20,9 @@ from ..errors import USAGE, EnvironmentProblem, Interrupted, ModelError, Precede
 from ..hooks import before_first_file, notice_handlers
 from ..portable import signals
 from ..version import VERSION
-from .ablate import ablate
-from .assumptions import assumptions
-from .audit import audit
-from .bench import bench
 from .check import ALIASES, check
-from .claims import claims, findings, readings
-from .compare import compare
-from .demo import demo
-from .explore import explore
-from .growth import growth
 from .help_pages import GroupedCommands
-from .list_models import list_models
-from .minimal import minimal
-from .programs import node
-from .prove import prove
-from .query import query
-from .step import step
-from .study import study
 from .supervisor import fork_supervised, report_exit_code
-from .teach import teach
-from .tlc import tlc
-from .trace import trace
 
 INTERRUPTED = 130
 BROKEN_PIPE = 141
@@ -60,8 +42,46 @@ Exit codes:
 """
 
 
+@cache
+def _load_commands() -> dict[str, click.Command]:
+    from .ablate import ablate
+    from .assumptions import assumptions
+    from .audit import audit
+    from .bench import bench
+    from .claims import claims, findings, readings
+    from .compare import compare
+    from .demo import demo
+    from .explore import explore
+    from .growth import growth
+    from .list_models import list_models
+    from .minimal import minimal
+    from .programs import node
+    from .prove import prove
+    from .query import query
+    from .step import step
+    from .study import study
+    from .teach import teach
+    from .tlc import tlc
+    from .trace import trace
+
+    commands = (
+        list_models, check, node, tlc, trace, step, teach, demo, bench, growth, ablate, assumptions, compare, prove,
+        minimal, claims, readings, findings, audit, study, explore, query, *ALIASES.values(),
+    )  # fmt: skip
+    return {str(command.name): command for command in commands}
+
+
+class _LazyCommands(GroupedCommands):
+    """A group that imports its commands on first use, so that `precede check` does not wait for the others."""
+
+    commands = property(lambda self: _load_commands(), lambda self, empty: None)  # type: ignore[assignment]
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        return check if cmd_name == "check" else super().get_command(ctx, cmd_name)
+
+
 @click.group(
-    cls=GroupedCommands,
+    cls=_LazyCommands,
     epilog=EXIT_CODES,
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
@@ -72,13 +92,6 @@ def cli() -> None:
     Explores an algorithm exhaustively within a bound, draws the shortest counterexample, and compares with TLC.
     Start with `precede demo`, or `precede list` and `precede check ks`.
     """
-
-
-for command in (
-    list_models, check, node, tlc, trace, step, teach, demo, bench, growth, ablate, assumptions, compare, prove,
-    minimal, claims, readings, findings, audit, study, explore, query, *ALIASES.values(),
-):  # fmt: skip
-    cli.add_command(command)
 
 
 def run(arguments: Sequence[str] | None = None) -> int:
