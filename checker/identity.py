@@ -29,7 +29,9 @@ MAX_CACHED = 1 << 10
 ATOMS = frozenset({int, str, bytes, NoneType})
 """The types whose `==` is identity."""
 
-_all_plain = (ATOMS | {tuple, frozenset}).issuperset
+_PLAIN = ATOMS | {tuple, frozenset}
+_sets_or_plain = set(_PLAIN)
+_all_plain, _all_sets_or_plain = _PLAIN.issuperset, _sets_or_plain.issuperset
 
 
 class Shape:
@@ -73,12 +75,13 @@ def freeze(value: Any) -> Hashable:
         if shape is _OPAQUE:
             return shape, value
         if shape is _SET:
-            return freeze(frozenset(value))
-        if shape.is_mutable:
-            _mutable_met += 1
-        parts = shape.split(value)
+            kind, shape, parts = frozenset, None, frozenset(value)
+        else:
+            _mutable_met += shape.is_mutable
+            parts = shape.split(value)
     level = parts
-    while _all_plain(map(type, level)):  # most values are their own form; this finds out with one pass in C per level
+    # Most values are their own form; this finds out with one pass in C per level.
+    while _all_plain(map(type, level)) or (_all_sets_or_plain(map(type, level)) and (level := _plain_sets(level))):
         level = get_referents(*level)
         if not level:
             form = parts
@@ -97,19 +100,33 @@ def freeze(value: Any) -> Hashable:
     return form  # type: ignore[no-any-return]
 
 
+def _plain_sets(parts: Iterable[Any]) -> list[Any]:
+    """Replace each value that is `identified_as_frozenset`. It equals the plain set, so a form may hold it."""
+    return [part if type(part) in _PLAIN else frozenset(part) for part in parts]
+
+
 def thaw(form: Any) -> Any:
     """Build a value whose canonical form is `form`. Its lists, dicts, sets and objects are new."""
     if type(form) in ATOMS:
         return form
-    if type(form) is frozenset or not form or type(form[0]) is not Shape:
-        return type(form)(map(thaw, form))
+    if isinstance(form, frozenset):
+        return frozenset(map(thaw, form))
+    if not form or type(form[0]) is not Shape:
+        return tuple(map(thaw, form))
     shape, *parts = form
     return shape.build(parts if shape in (_REFERENCE, _OPAQUE, _BAG) else [thaw(part) for part in parts])
 
 
 def identical(first: Any, second: Any) -> bool:
     """Return whether two values have the same types and structure."""
-    return first is second or freeze(first) == freeze(second)
+    if first is second:
+        return True
+    kind = type(first)
+    if kind is type(second) and (kind is tuple or ((shape := _shapes.get(kind)) and shape.split is _items)):
+        firsts, seconds = _items(first), _items(second)
+        if not _all_plain(map(type, firsts)):  # item by item, which skips shared items and builds no form for the whole
+            return len(firsts) == len(seconds) and all(map(identical, firsts, seconds))
+    return freeze(first) == freeze(second)
 
 
 def distinct(values: Iterable[Value]) -> tuple[Value, ...]:
@@ -129,6 +146,7 @@ def identified_by_equality(kind: type[Value]) -> type[Value]:
 def identified_as_frozenset(kind: type[Value]) -> type[Value]:
     """Declare that a subclass of frozenset, with which the checker tests models, stands for a plain frozenset."""
     _shapes[kind] = _SET
+    _sets_or_plain.add(kind)
     return kind
 
 
@@ -255,6 +273,7 @@ def _pairs(parts: Sequence[Any]) -> Iterable[tuple[Any, Any]]:
 
 _IMMUTABLE_TYPE = 1 << 8
 _flatten = chain.from_iterable
+_items: Callable[[Any], tuple[Any, ...]] = ().__add__
 _CONTENTS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[Any], Sequence[Any]]]] = {
     object: (lambda value: (), tuple),
     bool: (lambda value: (int(value),), tuple),
@@ -265,7 +284,7 @@ _CONTENTS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[Any], Sequ
     float: (lambda value: (struct.pack("d", value),), lambda parts: struct.unpack("d", parts[0])),
     complex: (lambda value: (value.real, value.imag), tuple),
     range: (lambda value: (value.start, value.stop, value.step), tuple),
-    tuple: (().__add__, lambda parts: (parts,)),
+    tuple: (_items, lambda parts: (parts,)),
     list: (list.copy, lambda parts: (parts,)),
     frozenset: (lambda value: (frozenset(value),), tuple),
     set: (lambda value: (frozenset(value),), tuple),

@@ -5,10 +5,9 @@ from __future__ import annotations
 import inspect
 import traceback
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from itertools import islice
-from operator import is_
 from typing import Any
 
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
@@ -23,12 +22,25 @@ from ..programs import Program
 from ..result import LabelCount
 from .contract import MOST_ALTERNATIVES, Contract
 from .hidden_state import Call, HiddenState
-from .set_order import CANONICAL, DEPENDS_ON_ORDER, REBUILT, REVERSED, UNCHANGED, SetOrder, behaviour_of, orders_to_try
+from .set_order import (
+    CANONICAL,
+    DEPENDS_ON_ORDER,
+    MAX_CACHED,
+    REBUILT,
+    REVERSED,
+    UNCHANGED,
+    SetOrder,
+    behaviour_of,
+    orders_to_try,
+)
 from .values import defect, is_plain
 
 FIRST_CALLS = 250
 SAMPLED = 1024
 """After FIRST_CALLS, one in this many calls of a built-in model is checked in full. A user's model always is."""
+
+MAY_CHANGE, HAS_SETS = 1, 2
+"""The traits of an argument, as bits: it is not `is_plain`; it holds a set of two or more items."""
 
 STEPPING = ("send", "receive", "signal", "internal", "joint")
 """The methods that answer with alternatives."""
@@ -55,6 +67,7 @@ class ModelCalls(Contract):
         self._left: dict[bytes, int] = {}
         self._number = 0
         self._calls_with_sets = 0
+        self._traits: dict[int, tuple[int, Any]] = {}
         self._hidden: HiddenState | None = None
         if bounds.self_addressed != "forbidden" and not self._allows_own():
             raise UsageError(_forbids_own(loaded, bounds))
@@ -225,21 +238,33 @@ class ModelCalls(Contract):
         """Call the model again, to detect nondeterminism, changed arguments, hidden state and a use of set order."""
         if self._hidden is None and not self._is_built_in:
             self._hidden = HiddenState(self.model, self._start_all, self._repeats)
-        before = None if is_plain([arguments]) else [*map(freeze, arguments)]
+        traits = 0
+        for value in arguments:
+            traits |= (self._traits.get(id(value)) or self._find_traits(value))[0]
+        before = [*map(freeze, arguments)] if traits & MAY_CHANGE else None
         answer = self._call_once(method, checked, arguments)
         marks = bytes(self._marks)
-        self._check_values(method, answer)
+        if type(answer) is not tuple or answer:
+            self._check_values(method, answer)
         if before is not None and [*map(freeze, arguments)] != before:
             raise self._broken(f"{method} changes the state or packet that it is given: return new values instead")
         call = Call(method, checked, arguments, answer)
-        if self._is_built_in or all(map(is_, map(REVERSED.apply, arguments), arguments)):
-            self._require_same_answer(call)
-        else:
+        if traits & HAS_SETS:
             answer = self._test_set_orders(call)
+        else:
+            self._require_same_answer(call)
         if self._hidden and (dependent := self._hidden.find_dependent_call(call)):
             raise self._impure(dependent.method)
         self._marks[:] = marks
         return answer
+
+    def _find_traits(self, value: Any) -> tuple[int, Any]:
+        """Walk an argument once, and cache its traits by address. The entry holds the value, so the address stays."""
+        if len(self._traits) >= MAX_CACHED:
+            self._traits.clear()
+        has_sets = not self._is_built_in and REVERSED.apply(value) is not value
+        entry = self._traits[id(value)] = HAS_SETS * has_sets | MAY_CHANGE * (not is_plain(value)), value
+        return entry
 
     def _repeat(self, call: Call, order: SetOrder | None = None) -> Any:
         """Make a call again, with its sets in `order`. Return `call.answer` itself if the new answer is identical."""
@@ -265,7 +290,7 @@ class ModelCalls(Contract):
         self._calls_with_sets = count = self._calls_with_sets + 1
         answer, rule = call.answer, self.channel_rule
         for order in orders_to_try(count):
-            with suppress(ModelError):
+            try:
                 again = self._repeat(call, order)
                 if again is call.answer:
                     continue
@@ -274,6 +299,8 @@ class ModelCalls(Contract):
                     answer = self._repeat(call, CANONICAL)
                     if answer is call.answer or behaviour_of(answer, rule) == behaviour_of(call.answer, rule):
                         continue
+            except ModelError:
+                pass
             self._require_same_answer(call)
             if not self._repeats(call, UNCHANGED) and not self._depends_on_insertion(call):
                 return call.answer
@@ -350,7 +377,7 @@ class ModelCalls(Contract):
         return {member.__code__.co_filename for member in members if inspect.isfunction(member)}
 
     def _check_values(self, method: str, answer: Any) -> None:
-        if method in ("state_facts", "packet_facts") or is_plain([answer]):
+        if method in ("state_facts", "packet_facts") or is_plain(answer):
             return
         if method == "joint":
             states, controls = [state for joint in answer for state in joint.states], []

@@ -35,14 +35,19 @@ class SetOrder:
 
     def __init__(self, rebuild: Callable[[list[Any]], frozenset[Any]]) -> None:
         self._rebuild = rebuild
-        self._copies: dict[int, tuple[Any, Any]] = {}
+        self._copies: dict[Hashable, tuple[Any, Any]] = {}
 
     def apply(self, value: Any) -> Any:
         """Return the copy of an immutable value, or the value itself if it has no such set."""
-        cached = self._copies.get(id(value))
-        if cached is not None:
+        key: Hashable = id(value)
+        if cached := self._copies.get(key):
             return cached[0]
         kind = type(value)
+        if (kind is tuple or kind is frozenset) and ATOMS.issuperset(map(type, value)):
+            if kind is tuple or len(value) < 2:
+                return value
+            if cached := self._copies.get(key := tuple(value)):  # such sets are few, and share their copies
+                return cached[0]
         if kind in ATOMS or isinstance(value, Message):
             return value
         shape = None if kind is tuple or kind is frozenset else shape_of(kind)
@@ -56,7 +61,7 @@ class SetOrder:
             copy = kind(copies) if shape is None else shape.build(copies)
         if len(self._copies) >= MAX_CACHED:
             self._copies.clear()
-        self._copies[id(value)] = copy, value
+        self._copies[key] = copy, value
         return copy
 
 

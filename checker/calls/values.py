@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import fields, is_dataclass
 from enum import Enum
-from functools import cache
+from gc import get_referents
 from types import NoneType
 from typing import Any
 
@@ -24,21 +23,28 @@ INSTEAD = {
 }
 
 
-def is_plain(values: Sequence[Any]) -> bool:
-    """Whether `values` are nested tuples and frozensets of atoms, which have no `defect` and cannot be changed.
+def is_plain(value: Any) -> bool:
+    """Whether `value` is nested tuples and frozensets of atoms, so that it has no `defect` and cannot be changed.
 
-    This is several times as fast as `defect`, because it goes level by level without recursion.
+    This is many times as fast as `defect`, because it takes a whole level of the value at a time, in C.
     """
+    level = [value]
     for _ in range(DEEPEST):
-        if not all(map(_holds_only_items, set(map(type, values)))):
-            return False
-        values = [part for value in values for part in value if type(part) not in ATOMS]
-        if not values:
+        kinds = set(map(type, level))
+        if not kinds <= _plain_kinds:
+            if not all(map(_holds_only_items, kinds - _plain_kinds)):
+                return False
+            _plain_kinds.update(kinds)
+        if type in kinds:  # a named tuple refers to its class, besides its items
+            level = [part for part in level if type(part) is not type]
+        if not (level := get_referents(*level)):
             return True
     return False
 
 
-@cache
+_plain_kinds = set(ATOMS)
+
+
 def _holds_only_items(kind: type) -> bool:
     """Return whether a class is a tuple or frozenset whose instances cannot have attributes of their own."""
     return issubclass(kind, tuple | frozenset) and not kind.__dictoffset__ and not slots_of(kind)

@@ -12,8 +12,9 @@ from typing import Any
 import pytest
 
 from precede import check
+from precede.checker.calls.set_order import REVERSED
 from precede.checker.errors import ModelError, UsageError
-from precede.checker.identity import freeze, thaw
+from precede.checker.identity import freeze, identical, thaw
 from precede.models import Message, Model, Packet, Step
 
 CASES = Path(__file__).parents[1] / "cases" / "check"
@@ -35,6 +36,15 @@ def test_values_that_a_model_can_tell_apart_have_different_forms_and_thaw() -> N
     assert [repr(thaw(form)) for form in forms] == [repr(value) for value in values]
     assert [freeze(thaw(form)) for form in forms] == forms
     assert freeze(frozenset([0, 8])) == freeze(frozenset([8, 0]))
+
+
+def test_copies_with_reversed_sets_are_identical_only_to_their_originals() -> None:
+    sets = [frozenset({1, 2}), frozenset({True, 2}), frozenset({(1, frozenset({1, 2})), (1, frozenset({1.0, 3}))})]
+    steps = [Step((1, items)) for items in sets] + [Step(((1, sets[0]),)), Step((1, sets[0], 1)), (Step(1),), ((1,),)]
+    for step in steps:
+        copy = REVERSED.apply(step)
+        assert [identical(copy, other) for other in steps] == [other is step for other in steps]
+        assert {freeze(copy), freeze(thaw(freeze(copy)))} == {freeze(step)}
 
 
 def test_an_ack_is_not_a_nack() -> None:
