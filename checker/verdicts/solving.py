@@ -14,6 +14,7 @@ from ..errors import EnvironmentProblem, UsageError
 from ..question import Question
 from ..report import assumptions
 from ..result import Witness
+from .exploring import key_of
 from .outcomes import Outcome, Ran
 from .tools import Tools, short_java
 
@@ -91,8 +92,7 @@ class BoundedRuns:
     @property
     def key(self) -> object:
         """The model and the runs."""
-        loaded = self.calls.loaded
-        return "bounded", loaded.name, tuple(sorted(loaded.readings.items())), self.bounds, self.steps, self.sends
+        return "bounded", key_of(Question(self.calls, self.bounds, ())), self.steps, self.sends
 
     @property
     def bound(self) -> str:
@@ -139,9 +139,7 @@ class SmallestSets:
     @property
     def key(self) -> object:
         """The model and the runs."""
-        loaded = self.calls.loaded
-        readings = tuple(sorted(loaded.readings.items()))
-        return "minimal", loaded.name, readings, self.bounds, self.more, self.sample, self.seed
+        return "minimal", key_of(Question(self.calls, self.bounds, ())), self.more, self.sample, self.seed
 
     @property
     def bound(self) -> str:

@@ -1,9 +1,14 @@
-"""Evidence of TLC: a verdict only where TLC, precede and the manifest say the same."""
+"""Evidence of other engines: which runs are shared, and when TLC gives a verdict."""
+
+import pytest
 
 from precede.checker.analyses import tlc_runs
 from precede.checker.analyses.tlc_runs import Outcome
+from precede.checker.bounds import Bounds
+from precede.checker.calls import ModelCalls
+from precede.checker.loading import load_model
 from precede.checker.tlc import TlcResult
-from precede.checker.verdicts.solving import Tlc
+from precede.checker.verdicts.solving import BoundedRuns, SmallestSets, Tlc
 from precede.checker.verdicts.tools import Tools
 
 
@@ -18,3 +23,12 @@ def test_a_run_of_tlc_that_differs_decides_nothing(monkeypatch):
         monkeypatch.setattr(tlc_runs, "carry_out", lambda *_, outcome=outcome, **__: outcome)
         ran = Tlc("RST").run(("CausalOrder",), Tools())
         assert (ran.outcomes["CausalOrder"].verdict, ran.stopped) == (verdict, differences[0] if differences else None)
+
+
+@pytest.mark.parametrize(("kind", "options"), [(BoundedRuns, (4, None, None)), (SmallestSets, (1, None, 0))])
+def test_runs_are_shared_only_between_models_with_the_same_settings(kind, options):
+    def key(setting):
+        bounds = Bounds(3, 2, dests="unicast")
+        return kind(ModelCalls(load_model("sa", settings=[setting]), bounds), bounds, *options).key
+
+    assert len({key("K=4"), key("K=4"), key("K=5")}) == 2
