@@ -11,7 +11,6 @@ from typing import Any
 from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..errors import EnvironmentProblem, SpecificationError
-from ..page.others import branch
 from ..result import Event
 from ..run import Run
 from ..tlc.configuration import require_specification
@@ -55,7 +54,7 @@ def trace_of_dump(calls: ModelCalls, bounds: Bounds, states: list[dict[str, Any]
 
 def _step_to(run: Run, wanted: dict[str, Any], number: int) -> tuple[Event, Run]:
     for event in run.enabled():
-        after = branch(run)
+        after = run.branch()
         after.take(event)
         if _can_be(wanted, _image(after)):
             return event, after

@@ -27,7 +27,7 @@ from ..trace.recording import record_step
 from ..trace.replay import reload
 from ..trace.values import encode, printable, same
 from .histories import Histories, Item
-from .others import branch, enabled_but_sends
+from .others import enabled_but_sends
 from .records import Pool, Recorder
 from .watching import WatchedCalls
 
@@ -166,7 +166,7 @@ class _Executing:
                 truths[property] = None
         self.found.truths.append(truths)
         self.found.others.append([other.label for other in enabled_but_sends(self.run)])
-        self.found.states.append(branch(self.run))
+        self.found.states.append(self.run.branch())
 
     def _items(self) -> None:
         """Why every item of control information is there; for a semantic order nothing is required in this sense."""

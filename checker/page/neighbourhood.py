@@ -23,7 +23,7 @@ from ..run.violations import broken_at_end, inexact_packet, inexact_state
 from ..symbolic.refutations import holds_at_end
 from ..trace.data import Trace
 from .executing import Execution
-from .others import branch, enabled_but_sends, offers_all_sends
+from .others import enabled_but_sends, offers_all_sends
 from .records import violation_record
 from .telling import with_names
 
@@ -113,7 +113,7 @@ class _Graph:
         scripted = [event for p, local in run.locals.items() if (event := self.sends.get((p, local.sent + 1)))]
         sends: Iterable[Event] = run.enabled_sends() if self.all_sends else scripted
         for event in (*(other.event for other in enabled_but_sends(run)), *sends):
-            after = branch(run)
+            after = run.branch()
             try:
                 taken = after.take(event)
             except ImpossibleStep:

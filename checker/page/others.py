@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from copy import copy
 from typing import NamedTuple
 
 from precede.models import Message
@@ -64,10 +63,3 @@ def _message_of(run: Run, event: FaultEvent) -> Message | None:
         return None
     sent = run.on_channel(event.sender, event.process)[event.place].sent
     return sent.message if sent else None
-
-
-def branch(run: Run) -> Run:
-    """The same run, to be continued in another way."""
-    other = copy(run)
-    other.locals, other.in_transit, other.faults = dict(run.locals), dict(run.in_transit), dict(run.faults)
-    return other

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from copy import copy
 from itertools import groupby
+from typing import Self
 
 from precede.models import Joint, Message, Packet, State, Step
 
@@ -72,6 +74,12 @@ class System:
     def down(self) -> tuple[int, ...]:
         """The processes that have crashed and not come back."""
         return tuple(p for p, local in self.locals.items() if local.down)
+
+    def branch(self) -> Self:
+        """Return a copy of this state that can take other steps."""
+        other = copy(self)
+        other.locals, other.in_transit, other.faults = dict(self.locals), dict(self.in_transit), dict(self.faults)
+        return other
 
     def global_state(self) -> tuple[object, ...]:
         """A hashable value, equal for equal states: the numbers of packets left out, unordered channels as bags."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from copy import copy
 
 from ..bounds import Bounds
 from ..calls import ModelCalls
@@ -49,7 +48,7 @@ def _step_to(run: Run, wanted: Image, number: int) -> tuple[Event, Run]:
     """The first step that leads to a state, and the run with it; a state has all that matters for what follows."""
     images = list(namings(wanted))
     for event in run.enabled():
-        after = _branch(run)
+        after = run.branch()
         after.apply(event)
         if _image(after) in images:
             return event, after
@@ -58,13 +57,6 @@ def _step_to(run: Run, wanted: Image, number: int) -> tuple[Event, Run]:
 
 def _of_the_model(calls: ModelCalls) -> str:
     return f"of the Python model {calls.loaded.name}: compare them with --states"
-
-
-def _branch(run: Run) -> Run:
-    """The same run, to be continued in another way."""
-    other = copy(run)
-    other.locals, other.in_transit, other.faults = dict(run.locals), dict(run.in_transit), dict(run.faults)
-    return other
 
 
 def _image(run: Run) -> Image:

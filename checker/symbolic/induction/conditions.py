@@ -105,29 +105,29 @@ class Conditions(Theory):
         offered = (clocks.IN_TURN,) if bounds.channel == "fifo-delivery" else ()
         k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
         early = (*offered, clocks.last_missing(k, t), *mentions(receive.guard.symbols, k, t))
-        readiness = [_at(receive, (clocks.DUE,), receive.guard, NO_LONGER)]
+        readiness = [at_step(receive, (clocks.DUE,), receive.guard, NO_LONGER)]
         obligations = [
             Condition(action.name, place, (), formula, text)
             for action in (algorithm.start, algorithm.send, receive)
             for formula, text, place in dict.fromkeys(action.obligations)
         ]
         self.goals = {
-            "CausalOrder": [_at(receive, early, f.not_(receive.guard), SO_LONG), *obligations],
+            "CausalOrder": [at_step(receive, early, f.not_(receive.guard), SO_LONG), *obligations],
             "Delivery": readiness, "NoNeedlessDelay": readiness,
             "Integrity": [],  # each copy is taken once, and by the obligations it delivers its own message only
         }  # fmt: skip
         self.absurd = [
-            [_at(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
-            [_at(receive, (receive.guard, *self.at_delivery), f.FALSE, "no delivery happens")],
+            [at_step(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
+            [at_step(receive, (receive.guard, *self.at_delivery), f.FALSE, "no delivery happens")],
         ]
 
     def _keeping(self, fact: Fact) -> list[Condition]:
         start, send, receive = self.algorithm.start, self.algorithm.send, self.algorithm.receive
         if fact.holder == CONTROL:
             goal = f.expand(f.substitute(fact.formula, {SENDER: ME}), _after(send, self.pasts))
-            return [_at(send, (send.guard, DEST(ME, NUMBER, TO)), goal, fact.text)]
+            return [at_step(send, (send.guard, DEST(ME, NUMBER, TO)), goal, fact.text)]
         return [
-            _at(step, assumed, f.expand(fact.formula, _after(step, self.pasts)), fact.text)
+            at_step(step, assumed, f.expand(fact.formula, _after(step, self.pasts)), fact.text)
             for step, assumed in ((start, ()), (send, (send.guard,)), (receive, (receive.guard, *self.at_delivery)))
         ]
 
@@ -165,7 +165,8 @@ def mentions(symbols: frozenset[f.Symbol], k: Term, t: Term) -> Iterator[Term]:
                 yield f.eq(f.fresh(symbol.sort), symbol(*args))
 
 
-def _at(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) -> Condition:
+def at_step(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) -> Condition:
+    """Build a condition about a step of a direct model."""
     return Condition(action.name, action.place, assumed, goal, text)
 
 

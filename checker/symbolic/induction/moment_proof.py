@@ -24,7 +24,7 @@ from .moment_conditions import TURNS, MomentConditions
 from .moment_guesses import MomentGuesses
 from .moment_samples import Counted, sample_moments
 from .network_samples import COMPARED, Observed, levels, random_events
-from .samples import Samples
+from .samples import Samples, sized_bounds
 from .search import Search
 
 RETURNS = "the model's recursion or `while` loop ends in every call"
@@ -93,10 +93,8 @@ def moment_proof(question: Question, tick: Callable[[str], None]) -> MomentProof
 
 def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
     """Whether in some random runs all copies leave in their send, and are delivered when they are received."""
-    for seed, (processes, sends) in enumerate(COMPARED[:4]):
-        observed = Observed(
-            loaded, Protocol(), replace(bounds, processes=processes, sends=sends, sends_per_process=None)
-        )
+    for seed, larger in enumerate(sized_bounds(bounds, COMPARED[:4])):
+        observed = Observed(loaded, Protocol(), larger)
         for event in random_events(observed, seed):
             taken = observed.run.take(event)
             dests = sorted(event.dests) if isinstance(event, SendEvent) else []

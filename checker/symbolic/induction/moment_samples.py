@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import replace
 from random import Random
 from typing import Any
 
@@ -26,8 +25,8 @@ from .formula_steps import Result, steps_of
 from .loop_samples import ObservedInTurns
 from .moment_conditions import MomentConditions
 from .moments import AMONG_ADDRESSED, AMONG_ALL, BEHIND, IDLE, KIND, TAKEN, symbols_at
-from .network_samples import COMPARED, Observed, compare, compare_calls, random_events
-from .samples import Samples, counts, world_of
+from .network_samples import COMPARED, Observed, checked_steps, compare_calls
+from .samples import Samples, counts, sized_bounds, world_of
 from .tokens import SINGLE
 
 RUNS = (*COMPARED, *((3, 12), (4, 12)) * 5)
@@ -172,27 +171,17 @@ def sample_moments(
     """
     samples = Samples({holder: [] for holder in (STATE, CONTROL, SIGNAL, SYSTEM)})
     signals = 0
-    for seed, (processes, sends) in enumerate((*RUNS, *MORE_RUNS)):
+    for seed, larger in enumerate(sized_bounds(bounds, (*RUNS, *MORE_RUNS))):
         if seed >= len(RUNS) and signals >= FEW_SIGNALS:
             break
-        counted = Counted(loaded, conditions, replace(bounds, processes=processes, sends=sends, sends_per_process=None))
-        run, schedule, compares = counted.run, list[Event](), seed < len(COMPARED)
-        for p in run.processes if compares else ():
-            compare(counted, conditions.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
+        counted = Counted(loaded, conditions, larger)
         found = list(counted.samples([1], ()))
-        for event in random_events(counted, seed):
-            tick(f"comparing the formulas with Python: {samples.values:,} values")
-            before = counted.copied()
-            schedule.append(event)
-            if (taken := counted.take(event)).wrong:
-                for name in taken.wrong:
-                    samples.violations.setdefault(name, (run.bounds, tuple(schedule)))
-                break
+        for before, taken, p in checked_steps(counted, seed, samples, tick):
             signals += (has_signal := any(not one.sent for one in taken.transmitted))
-            if compares or (has_signal and signals <= FEW_SIGNALS):
-                compare_calls(before, taken, event.process, samples)
-            found += counted.samples([event.process], taken.transmitted)
-            if counted.counters.get(MESSAGES) == {(): sends} and not run.undelivered():
+            if seed >= len(COMPARED) and has_signal and signals <= FEW_SIGNALS:
+                compare_calls(before, taken, p, samples)
+            found += counted.samples([p], taken.transmitted)
+            if counted.counters.get(MESSAGES) == {(): larger.sends} and not counted.run.undelivered():
                 break
         for holder, world in found:
             samples.worlds[holder].append(world)

@@ -33,7 +33,7 @@ from . import network
 from .clocks import AMOUNT, CLOCK
 from .formula_steps import Result, choose_heads, may_transmit, steps_of
 from .network_conditions import HAS_ARRIVED, OF_PACKET, ONCE
-from .samples import Samples, counts, differing, numbers_in, world_of
+from .samples import Samples, counts, differing, numbers_in, sized_bounds, world_of
 
 COMPARED = ((2, 6), (3, 7), (4, 7), (3, 8), (5, 4), (6, 2))
 RUNS = (*COMPARED, *((3, 9), (4, 10), (4, 8)) * 14)
@@ -66,8 +66,7 @@ class Observed:
     def copied(self) -> Self:
         """The same state, to be continued in another way."""
         other = copy(self)
-        other.run = run = copy(self.run)
-        run.locals, run.in_transit = dict(run.locals), dict(run.in_transit)
+        other.run = self.run.branch()
         return other
 
     def is_meeting(self) -> bool:
@@ -221,6 +220,29 @@ def random_events(observed: Observed, seed: int) -> Iterator[SendEvent | Receive
         last = event.process
 
 
+def checked_steps(
+    observed: Observed, seed: int, samples: Samples, tick: Callable[[str], None]
+) -> Iterator[tuple[Observed, StepTaken, int]]:
+    """Take a random run, and yield for each step the state before it, the step and its process.
+
+    The calls of the first runs (COMPARED) are compared with the formulas. A violation ends the run; `samples` keeps it.
+    """
+    run, schedule, compares = observed.run, list[Event](), seed < len(COMPARED)
+    for p in run.processes if compares else ():
+        compare(observed, observed.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
+    for event in random_events(observed, seed):
+        tick(f"comparing the formulas with Python: {samples.values:,} values")
+        before = observed.copied()
+        schedule.append(event)
+        if (taken := observed.take(event)).wrong:
+            for name in () if observed.meets else taken.wrong:
+                samples.violations.setdefault(name, (run.bounds, tuple(schedule)))
+            return
+        if compares:
+            compare_calls(before, taken, event.process, samples)
+        yield before, taken, event.process
+
+
 def sample_protocol(
     loaded: LoadedModel,
     protocol: Protocol,
@@ -234,39 +256,27 @@ def sample_protocol(
     Raises Outside where the formulas differ from Python, and ModelError where the model fails.
     """
     samples, states = Samples(), defaultdict[int, list[Tables]](list)
-    for seed, (processes, sends) in enumerate(runs):
-        observed = observe(loaded, protocol, replace(bounds, processes=processes, sends=sends, sends_per_process=None))
-        run, schedule, compares = observed.run, list[Event](), seed < len(COMPARED)
-        for p in run.processes if compares else ():
-            compare(observed, protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
+    for seed, larger in enumerate(sized_bounds(bounds, runs)):
+        observed = observe(loaded, protocol, larger)
+        run, processes = observed.run, larger.processes
         states[processes].append(observed.tables())
         samples.worlds[STATE].append(world_of(protocol, processes, (1, run.states[1], run.pasts[1])))
-        for event in random_events(observed, seed):
-            tick(f"comparing the formulas with Python: {samples.values:,} values")
-            before, p = observed.copied(), event.process
-            schedule.append(event)
-            if (taken := observed.take(event)).wrong:
-                for name in () if observed.meets else taken.wrong:
-                    samples.violations.setdefault(name, (run.bounds, tuple(schedule)))
-                break
-            if compares:
-                compare_calls(before, taken, p, samples)
+        for _, taken, p in checked_steps(observed, seed, samples, tick):
             states[processes] += [*observed.between, observed.tables()]
             if seed < len(RUNS) // 2:
                 samples.worlds[STATE].append(world_of(protocol, processes, (p, run.states[p], run.pasts[p])))
                 for packet, sent, _ in taken.transmitted:
                     if sent and isinstance(packet, Packet):
                         samples.worlds[CONTROL].append(world_of(protocol, processes, copy=(packet, sent.past)))
-    for seed, (processes, sends) in enumerate(runs[len(COMPARED) :: 2]):
+    for seed, larger in enumerate(sized_bounds(bounds, runs[len(COMPARED) :: 2])):
         if protocol.signals and bounds.channel.startswith("fifo"):
             tick("taking runs in which signals overtake")
-            larger = replace(bounds, processes=processes, sends=sends, sends_per_process=None)
             observed = observe(loaded, protocol, larger, _Overtaking)
             with suppress(ModelError, Outside):  # such a run is not real, so nothing in it is the model's fault
                 for event in random_events(observed, seed):
                     if observed.take(event).wrong:
                         break
-                    states[processes].append(observed.tables())
+                    states[larger.processes].append(observed.tables())
     samples.systems = [situations(processes, some) for processes, some in states.items()]
     return samples
 

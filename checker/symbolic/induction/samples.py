@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from random import Random
@@ -112,6 +112,21 @@ class Samples:
     violations: dict[str, tuple[Bounds, tuple[Event, ...]]] = field(default_factory=dict)
 
 
+def sized_bounds(bounds: Bounds, sizes: Sequence[tuple[int, int]]) -> list[Bounds]:
+    """Return `bounds` with each (processes, sends). The index of a random run in such a list is its seed."""
+    return [replace(bounds, processes=processes, sends=sends, sends_per_process=None) for processes, sends in sizes]
+
+
+def take_walks(
+    loaded: LoadedModel, bounds: Bounds, tick: Callable[[str], None], start: Callable[[Run, int], Walk]
+) -> None:
+    """Take all RUNS of a direct model to their ends. `start` makes the walk of a new run and its seed."""
+    for seed, larger in enumerate(sized_bounds(bounds, RUNS)):
+        walk = start(Run(ModelCalls(loaded, larger), larger), seed)
+        while walk.step():
+            tick(f"comparing the formulas with Python: {walk.samples.values:,} values")
+
+
 def sample(
     loaded: LoadedModel,
     algorithm: Algorithm,
@@ -124,11 +139,7 @@ def sample(
     Raises Outside where the formulas differ from Python, and ModelError where the model fails.
     """
     samples = Samples()
-    for seed, (processes, sends) in enumerate(RUNS):
-        larger = replace(bounds, processes=processes, sends=sends, sends_per_process=None)
-        walk = Walk(Run(ModelCalls(loaded, larger), larger), algorithm, samples, seed, world)
-        while walk.step():
-            tick(f"comparing the formulas with Python: {samples.values:,} values")
+    take_walks(loaded, bounds, tick, lambda run, seed: Walk(run, algorithm, samples, seed, world))
     return samples
 
 

@@ -12,7 +12,7 @@ from ..lifting.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, T
 from ..lifting.terms import Term
 from . import weak_pasts as w
 from .clocks import CLOCK, LATEST, TO_ALL
-from .conditions import NO_LONGER, Condition, Theory, mentions
+from .conditions import NO_LONGER, Condition, Theory, at_step, mentions
 from .guesses import Fact
 from .weak_pasts import CHOSEN, COPY, DEPENDS, HERE, IN_TURN, Barriers
 
@@ -52,19 +52,19 @@ class WeakConditions(Theory):
         k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
         due: tuple[Term, ...] = (f.forall([k, t], f.not_(f.and_(COPY.past.goes(k, t, ME), w.missing(k, t)))),)
         due = (IN_TURN, w.has_all(COPY.past.known)) if plan.in_order else due
-        own = dict.fromkeys(("Delivery", "NoNeedlessDelay"), _at(receive, due, self._ready, NO_LONGER))
+        own = dict.fromkeys(("Delivery", "NoNeedlessDelay"), at_step(receive, due, self._ready, NO_LONGER))
         if algorithm.semantic:
             needed = f.and_(DEPENDS(SENDER, CHOSEN, k, t), w.missing(k, t))
             early, text = (*self._delivering, needed, *mentions(receive.guard.symbols, k, t)), "on which it depends"
-            own["CausalOrder"] = _at(receive, early, f.not_(receive.guard), f"a copy waits for the messages {text}")
+            own["CausalOrder"] = at_step(receive, early, f.not_(receive.guard), f"a copy waits for the messages {text}")
             none = f.not_(f.exists([k, t], needed))
-            own["NoNeedlessDelay"] = _at(receive, (none,), self._ready, f"a copy waits only for messages {text}")
+            own["NoNeedlessDelay"] = at_step(receive, (none,), self._ready, f"a copy waits only for messages {text}")
         assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
         common = [*self._as_planned(bounds.channel), *self._obligations()]
         self.goals = {name: [*([own[name]] if name in own else []), *common] for name in names}
         self.absurd = [
-            [_at(send, (*self._taken(send), DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
-            [_at(receive, self._taken(receive), f.FALSE, "no delivery happens")],
+            [at_step(send, (*self._taken(send), DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
+            [at_step(receive, self._taken(receive), f.FALSE, "no delivery happens")],
         ]
 
     def _as_planned(self, channel: str) -> Iterator[Condition]:
@@ -78,12 +78,16 @@ class WeakConditions(Theory):
         k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
         if waits:
             last = [w.last_missing(k, t), *mentions(receive.guard.symbols, k, t)] * (waits == AWAITED)
-            yield _at(receive, (*offered, f.not_(w.has_all(WAITS[waits])), *last), held, f"a copy waits for {waits}")
+            yield at_step(
+                receive, (*offered, f.not_(w.has_all(WAITS[waits])), *last), held, f"a copy waits for {waits}"
+            )
         if waits and in_order == "channel" and channel == "fifo":
-            yield _at(receive, self._delivering, self._ready, f"a copy waits for {waits}, and for no others")
+            yield at_step(receive, self._delivering, self._ready, f"a copy waits for {waits}, and for no others")
         elif in_order and not offered:
             previous = mentions(receive.guard.symbols, SENDER, LATEST(SENDER, COPY.past.known(SENDER), ME))
-            yield _at(receive, (f.not_(IN_TURN), *previous), held, "a copy waits for the earlier ones of its sender")
+            yield at_step(
+                receive, (f.not_(IN_TURN), *previous), held, "a copy waits for the earlier ones of its sender"
+            )
 
     def _obligations(self) -> Iterator[Condition]:
         earlier = f.and_(f.le(f.ZERO, DEPENDS_ON), f.le(DEPENDS_ON, HERE.events(ME)))
@@ -91,7 +95,7 @@ class WeakConditions(Theory):
             for formula, text, place in dict.fromkeys(action.obligations):
                 yield Condition(action.name, place, (), formula, text)
             if self.algorithm.semantic and action.name != "start":
-                yield _at(action, (action.guard,), earlier, "depends_on is 0 or the number of an earlier event")
+                yield at_step(action, (action.guard,), earlier, "depends_on is 0 or the number of an earlier event")
 
     def _taken(self, action: Action) -> tuple[Term, ...]:
         """What is true when ME takes this step."""
@@ -105,7 +109,7 @@ class WeakConditions(Theory):
             assumed = [*self._taken(action), *[DEST(ME, NUMBER, TO)] * is_copy]
             if about := formula.symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO} if action.name != "start" else None:
                 assumed += [one for one in w.dependencies(action.name) if one.symbols & about]
-            yield _at(action, tuple(assumed), f.expand(formula, after), fact.text)
+            yield at_step(action, tuple(assumed), f.expand(formula, after), fact.text)
 
     def _ordered(self, term: Term) -> Term:
         return f.expand(term, w.IN_ORDER) if self.plan.in_order else term
@@ -124,7 +128,3 @@ class WeakConditions(Theory):
             given += [f.forall(x.axes, f.eq(x(*x.axes), value)) for x, value in TO_ALL.items() if x in symbols]
             return given, goal, known
         return list(map(self.under_load, given)), self.under_load(goal), list(map(self.under_load, known))
-
-
-def _at(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) -> Condition:
-    return Condition(action.name, action.place, assumed, goal, text)

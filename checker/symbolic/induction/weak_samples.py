@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from itertools import product
 from typing import Any, NamedTuple
 
 from precede.models import Message, Packet, Step
 
 from ...bounds import Bounds
-from ...calls import ModelCalls
 from ...history import MessageId, Past, Sent
 from ...loading import LoadedModel
 from ...result import InternalEvent, ReceiveEvent, SendEvent
@@ -21,7 +20,7 @@ from ..lifting.algorithm import CONTROL, DEPENDS_ON, ME, STATE, Action, Algorith
 from ..lifting.evaluation import World
 from ..lifting.terms import Term
 from ..lifting.values import Outside
-from .samples import RUNS, Samples, Walk, counts, differing, world_of
+from .samples import Samples, Walk, counts, differing, take_walks, world_of
 from .weak_conditions import AWAITED, WAITS, Plan
 from .weak_pasts import Barriers
 from .weak_worlds import Points, Worlds, seen_in
@@ -114,19 +113,16 @@ def _barriers(algorithm: Algorithm) -> Iterator[Barriers]:
 def sample_weak(loaded: LoadedModel, algorithm: Algorithm, bounds: Bounds, tick: Callable[[str], None]) -> WeakSamples:
     """As `samples.sample`; but a run goes on after a violation of causal order, unless the order is semantic."""
     samples = WeakSamples()
-    for seed, (processes, sends) in enumerate(RUNS):
-        larger = replace(bounds, processes=processes, sends=sends, sends_per_process=None)
-        samples.walks.append(walk := WeakWalk(Run(ModelCalls(loaded, larger), larger), algorithm, samples, seed))
-        while walk.step():
-            tick(f"comparing the formulas with Python: {samples.values:,} values")
+    take_walks(loaded, bounds, tick, lambda run, seed: WeakWalk(run, algorithm, samples, seed))
     return samples
 
 
 class WeakWalk(Walk):
     """One run with its `states`, `copies` and `offers`; and whether a message has `overtaken` one of its sender."""
 
-    def __init__(self, run: Run, algorithm: Algorithm, samples: Samples, seed: int) -> None:
+    def __init__(self, run: Run, algorithm: Algorithm, samples: WeakSamples, seed: int) -> None:
         super().__init__(run, algorithm, samples, seed)
+        samples.walks.append(self)
         self.points, self.overtaken = Points(run.calls, algorithm, self.count), False
         self.narrowness *= 2
         self.haste *= 2
