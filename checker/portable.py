@@ -10,9 +10,10 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 
 def processors() -> int:
@@ -114,6 +115,27 @@ def free_memory(cgroup: Path = Path("/sys/fs/cgroup")) -> int:
         with suppress(OSError, ValueError):
             free = min(free, int((cgroup / name).read_text()) - current_memory())
     return max(0, free)
+
+
+class Usage(NamedTuple):
+    """How a child process ended, its wall-clock seconds and its largest resident size in bytes."""
+
+    exit_code: int
+    seconds: float
+    peak_memory_bytes: int
+
+
+def run_measured(command: Sequence[str], **options: Any) -> Usage:
+    """Run a command with the `options` of Popen, and measure it. It is killed if the wait is interrupted."""
+    started = time.perf_counter()
+    child = subprocess.Popen(command, **options)
+    try:
+        peak = wait_measuring_memory(child)
+    except BaseException:
+        (kill_group if options.get("start_new_session") else subprocess.Popen.kill)(child)
+        child.wait()
+        raise
+    return Usage(child.returncode, time.perf_counter() - started, peak)
 
 
 def wait_measuring_memory(child: subprocess.Popen[Any]) -> int:

@@ -5,9 +5,7 @@ from __future__ import annotations
 import json
 import os
 import platform
-import subprocess
 import sys
-import time
 from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass
 from importlib.metadata import version
@@ -18,7 +16,7 @@ from typing import Any, NamedTuple
 from ..bounds import Bounds
 from ..errors import EnvironmentProblem, PrecedeError, UsageError
 from ..formats import BENCH
-from ..portable import wait_measuring_memory
+from ..portable import run_measured
 from ..progress import size_text
 from ..stop_reason import raise_if_interrupted
 from ..version import VERSION
@@ -85,23 +83,11 @@ def machine() -> dict[str, Any]:
     }
 
 
-def check_command(model: str, bounds: Bounds) -> list[str]:
+def check_command(model: str, bounds: Bounds, engine: str = "states") -> list[str]:
     """The command line that is measured."""
-    bound = ["--processes", str(bounds.processes), "--sends", str(bounds.sends), "--dests", bounds.dests]
-    return [
-        sys.executable,
-        "-m",
-        "precede.checker.cli",
-        "check",
-        model,
-        *bound,
-        "--channel",
-        bounds.channel,
-        "--engine",
-        "states",
-        "--json",
-        "-",
-    ]
+    command = [sys.executable, "-m", "precede.checker.cli", "check", model, "--engine", engine]
+    command += ["--processes", str(bounds.processes), "--sends", str(bounds.sends), "--dests", bounds.dests]
+    return [*command, "--channel", bounds.channel, "--json", "-"]
 
 
 def run_child(command: Sequence[str], complete: bool = True) -> Child:
@@ -128,25 +114,15 @@ def run_child(command: Sequence[str], complete: bool = True) -> Child:
 
 
 def _run(command: Sequence[str]) -> Child:
-    with TemporaryFile("w+", errors="backslashreplace") as errors:
-        started = time.perf_counter()
-        child = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors)
-        assert child.stdout is not None
-        try:
-            with child.stdout as stdout:
-                text = stdout.read()
-            peak = wait_measuring_memory(child)
-        except BaseException:
-            child.kill()
-            child.wait()
-            raise
-        seconds = time.perf_counter() - started
+    with TemporaryFile() as output, TemporaryFile("w+", errors="backslashreplace") as errors:
+        code, seconds, peak = run_measured(command, stdout=output, stderr=errors)
+        output.seek(0)
         errors.seek(0)
-        lines = errors.read().splitlines()
+        text, lines = output.read(), errors.read().splitlines()
     if text:
         return Child(json.loads(text), seconds, peak)
-    line = lines[-1].removeprefix("precede: ") if lines else f"the measured process ended with {child.returncode}"
-    raise ChildFailed(line, child.returncode if child.returncode > 0 else EnvironmentProblem.exit_code)
+    line = lines[-1].removeprefix("precede: ") if lines else f"the measured process ended with {code}"
+    raise ChildFailed(line, code if code > 0 else EnvironmentProblem.exit_code)
 
 
 def measure_precede(model: str, bounds: Bounds) -> Measurement:

@@ -5,7 +5,6 @@ Each measurement runs in a process of its own.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from statistics import median
@@ -15,6 +14,7 @@ from ..bounds import Bounds
 from ..errors import HOLDS, USAGE, PrecedeError
 from ..formats import GROWTH
 from ..progress import size_text
+from . import benchmark
 from .benchmark import machine, run_child
 
 ENGINES = ("histories", "histories by symmetry", "states", "tlc")
@@ -110,10 +110,7 @@ def _measure(model: str, readings: Sequence[str], bounds: Bounds, engine: str, s
 
 def check_command(model: str, readings: Sequence[str], bounds: Bounds, engine: str, seconds: float) -> list[str]:
     """The command that is measured."""
-    command = [sys.executable, "-m", "precede.checker.cli", "check", model, "--engine", engine.split()[0]]
-    command += ["--processes", str(bounds.processes), "--sends", str(bounds.sends), "--dests", bounds.dests]
-    command += ["--channel", bounds.channel]
-    command += ["--time-limit", f"{seconds:g}", "--json", "-"]
+    command = [*benchmark.check_command(model, bounds, engine.split()[0]), "--time-limit", f"{seconds:g}"]
     if engine.endswith("symmetry"):
         command.append("--symmetry")
     for reading in readings:
@@ -122,14 +119,13 @@ def check_command(model: str, readings: Sequence[str], bounds: Bounds, engine: s
 
 
 def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: float) -> Row:
-    from ..engine import Limits
     from ..loading import load_model
     from ..properties import select_properties
     from ..tlc import run_tlc
 
     loaded = load_model(model, readings)
     properties = select_properties((), loaded.model)
-    found = run_tlc(model, loaded.readings, bounds, properties, workers=2, time_limit=Limits(seconds=seconds).seconds)
+    found = run_tlc(model, loaded.readings, bounds, properties, workers=2, time_limit=seconds)
     stopped = (found.stopped or "it was stopped") if found.verdict == "incomplete" else None
     states, transitions, taken = found.distinct_states, found.transitions, round(found.seconds, 2)
     return Row(

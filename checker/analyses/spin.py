@@ -5,14 +5,12 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
-import time
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import NamedTuple
 
 from ..bounds import Bounds
 from ..errors import EnvironmentProblem
-from ..portable import kill_group, wait_measuring_memory
+from ..portable import Usage, run_measured
 from .benchmark import Measurement
 
 PROMELA = Path(__file__).with_name("promela")
@@ -24,14 +22,6 @@ MOST_MESSAGES = 30
 
 OPTIONS = ("-O3", "-w", "-DSAFETY", "-DNOREDUCE", "-DNOFAIR", "-DNOBOUNDCHECK", "-DNOCOMP")
 """The fastest options that we found for a search that stores every state in full."""
-
-
-class Finished(NamedTuple):
-    """What a program printed, its wall-clock seconds and its peak memory in bytes."""
-
-    text: str
-    seconds: float
-    peak_memory_bytes: int
 
 
 def missing_program() -> str | None:
@@ -74,19 +64,19 @@ def measure_spin(ours: Measurement, bounds: Bounds) -> Measurement:
         shutil.copyfile(PROMELA / "system.pml", folder / "system.pml")
         shutil.copyfile(PROMELA / f"{ours.model}.pml", folder / "algorithm.pml")
         (folder / "bound.h").write_text(bound_header(bounds))
-        compiling = _run(folder, "spin", "-a", "system.pml").seconds
-        compiling += _run(folder, "gcc", *OPTIONS, "-o", "pan", "pan.c").seconds
-        search = _run(folder, str(folder / "pan"), "-n", f"-w{max(12, ours.distinct_states.bit_length() + 1)}")
-    if problem := re.search(r"^pan:(?:\d+:)? (assertion violated|invalid end state|out of memory)", search.text, re.M):
+        building = ("spin", "-a", "system.pml"), ("gcc", *OPTIONS, "-o", "pan", "pan.c")
+        compiling = sum(_run(folder, *command)[1].seconds for command in building)
+        text, search = _run(folder, str(folder / "pan"), "-n", f"-w{max(12, ours.distinct_states.bit_length() + 1)}")
+    if problem := re.search(r"^pan:(?:\d+:)? (assertion violated|invalid end state|out of memory)", text, re.M):
         raise EnvironmentProblem(f"SPIN did not explore the whole bound: {problem[1]}")
-    states, transitions = _count(search.text, "states, stored"), _count(search.text, "transitions")
+    states, transitions = _count(text, "states, stored"), _count(text, "transitions")
     # SPIN prints eight digits, and counts the initial state as a transition
     if (states, transitions) != (float(f"{ours.distinct_states:.8g}"), float(f"{ours.transitions + 1:.8g}")):
         raise EnvironmentProblem(
             f"SPIN found {states:,} states and {transitions - 1:,} transitions, but precede {ours.distinct_states:,} "
             f"and {ours.transitions:,}, so their times cannot be compared"
         )
-    version = re.search(r"Spin Version ([\d.]+)", search.text)
+    version = re.search(r"Spin Version ([\d.]+)", text)
     return Measurement(
         ours.model,
         f"SPIN {version[1]}" if version else "SPIN",
@@ -105,25 +95,17 @@ def _count(text: str, what: str) -> int:
     return int(float(found[1]))
 
 
-def _run(folder: Path, *command: str) -> Finished:
-    """Run a program in `folder`. Raises EnvironmentProblem with its first line of output if it fails."""
+def _run(folder: Path, *command: str) -> tuple[str, Usage]:
+    """Run a program in `folder`, and return its output and usage. Raises EnvironmentProblem if it fails."""
     with (folder / "output").open("w+", errors="backslashreplace") as output:
-        started = time.perf_counter()
-        child = subprocess.Popen(
+        usage = run_measured(
             command, cwd=folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
         )
-        try:
-            peak = wait_measuring_memory(child)
-        except BaseException:
-            kill_group(child)
-            child.wait()
-            raise
-        seconds = time.perf_counter() - started
         output.seek(0)
         text = output.read()
-    if child.returncode:
+    if usage.exit_code:
         said = text.strip().partition("\n")[0][:200] or "no output"
         raise EnvironmentProblem(
-            f"{Path(command[0]).name} ended with {child.returncode} ({said}); --against tlc leaves SPIN out"
+            f"{Path(command[0]).name} ended with {usage.exit_code} ({said}); --against tlc leaves SPIN out"
         )
-    return Finished(text, seconds, peak)
+    return text, usage

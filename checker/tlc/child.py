@@ -89,7 +89,8 @@ class Child:
         except KeyboardInterrupt:
             self.stopped = INTERRUPTED
         finally:
-            _kill(process)
+            kill_group(process)  # `java` may be a script that starts Java
+            process.wait()
             reader.join()
             assert process.stdout is not None
             process.stdout.close()
@@ -134,9 +135,3 @@ def _terminated_like_interrupted() -> Iterator[None]:
     finally:
         for number, handler in before.items():
             signal.signal(number, handler)
-
-
-def _kill(process: subprocess.Popen[str]) -> None:
-    """End Java, and the script that started it where `java` is one."""
-    kill_group(process)
-    process.wait()
