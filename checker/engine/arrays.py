@@ -71,7 +71,7 @@ class Sends(NamedTuple):
     before: Array  # (w): the messages that must precede it, whatever their destinations; all bits for causal order
     known_as: Array  # its representative in causal pasts: itself, unless pasts are light (`past_detail`)
     kind_hash: Array  # hash of the details that pasts keep about it
-    weight: Array  # (1): how much detail pasts keep: FULL, LIGHT or SETTLED of `past_detail`
+    weight: Array  # (1): how much detail pasts keep: FULL or LIGHT of `past_detail`
     hash: Array
     table: Array
     kinds: Array  # like `table`, for representatives only

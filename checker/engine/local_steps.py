@@ -227,7 +227,7 @@ def enter_steps(
             if work.kind[index] == SENDING:
                 hand = np.int64(
                     intern_send(
-                        pasts, sends, timelines, rules.dest_bits, locals.past[local], work.dests[index],
+                        pasts, sends, timelines, locals.past[local], work.dests[index],
                         answers.depends[answer], locals.earlier[local],
                     )
                 )  # fmt: skip

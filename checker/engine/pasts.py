@@ -218,7 +218,7 @@ def past_of_deliveries(pasts, sends, past, destination):
 
 
 @kernel
-def intern_send(pasts, sends, timelines, dest_bits, past, dests, depends, earlier):
+def intern_send(pasts, sends, timelines, past, dests, depends, earlier):
     """The number of the event in which the owner of `past` sends its next message to the set `dests`."""
     hash = mix(mix(mix(mix(np.uint64(2), past), dests), depends), earlier)
     mask = np.uint64(len(sends.table) - 1)
@@ -249,7 +249,7 @@ def intern_send(pasts, sends, timelines, dest_bits, past, dests, depends, earlie
     sends.hash[new] = hash
     sends.table[place] = new + 1
     sends.size[0] = new + 1
-    sends.known_as[new] = event_that_stands_for(pasts, sends, new, dest_bits[dests])
+    sends.known_as[new] = event_that_stands_for(pasts, sends, new)
     return new
 
 

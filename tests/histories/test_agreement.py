@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.engine import explore
-from precede.checker.engine.past_detail import FULL, LIGHT, SETTLED
+from precede.checker.engine.past_detail import FULL, LIGHT
 from precede.checker.histories import explore_histories
 from precede.checker.loading import LoadedModel, load_model
 from precede.checker.result import Result
@@ -93,7 +93,7 @@ def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: 
         sends_per_process=st.sampled_from([None, 1, 2]),
         dests=st.sampled_from(["unicast", "multicast", "broadcast"]),
     ),
-    st.sampled_from([FULL, LIGHT, SETTLED]),
+    st.sampled_from([FULL, LIGHT]),
 )
 def test_what_holds_by_histories_holds_in_all_states_whatever_the_model_does(
     model: Direct, bounds: Bounds, weight: int
@@ -154,8 +154,7 @@ def test_light_pasts_bring_ks_packets_that_no_run_brings() -> None:
 @pytest.mark.parametrize(
     ("model", "bounds", "weight", "counts"),
     [
-        pytest.param("ks", Bounds(3, 4), FULL, (28_131, 9_360, 38_820), marks=pytest.mark.sweep),
-        ("ks", Bounds(3, 4), SETTLED, (28_131, 9_360, 38_820)),
+        ("ks", Bounds(3, 4), FULL, (28_131, 9_360, 38_820)),
         pytest.param("ks", Bounds(4, 3), FULL, (63_296, 24_624, 83_616), marks=pytest.mark.sweep),
         pytest.param("rst", Bounds(3, 5), LIGHT, (15_672, 14_412, 123_492), marks=pytest.mark.sweep),
         pytest.param("rst", Bounds(4, 3), LIGHT, (19_040, 15_984, 62_784), marks=pytest.mark.sweep),

@@ -10,7 +10,7 @@ from precede.checker.engine import all_states
 from precede.checker.engine.arrays import Array
 from precede.checker.engine.decoding import Decoder
 from precede.checker.engine.limits import Limits, Watch
-from precede.checker.engine.past_detail import FULL, LIGHT, SETTLED
+from precede.checker.engine.past_detail import FULL, LIGHT
 from precede.checker.engine.property_bits import UserJudge
 from precede.checker.engine.space import StateSpace
 from precede.checker.histories.closure import Closure
@@ -54,7 +54,7 @@ def test_the_pairs_that_meet_are_just_those_of_reachable_global_states(bounds: B
 
 
 @pytest.mark.sweep("jang-2")
-@pytest.mark.parametrize("weight", [FULL, LIGHT, SETTLED])
+@pytest.mark.parametrize("weight", [FULL, LIGHT])
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 def test_each_pair_is_met_once(model: str, weight: int) -> None:
     """With light pasts packets come late: after their messages are known to others."""
