@@ -51,12 +51,6 @@ def core(packet: Packet) -> Bytes:
     return Bytes(free, free + 2 * len(CI), free + 2 * len({k for k, _, _ in CI}))
 
 
-def full(packet: Packet) -> Bytes:
-    """The bytes of the copy without what the application sends."""
-    envelope = 2 + 4 + 2 * len(packet.message.dests)
-    return Bytes(*(size + envelope for size in core(packet)))
-
-
 @claim("C-J-20-core", "jang", statement="control_bytes counts CI_m and DC_m, with no bytes for the sender of a tuple")
 def bytes_are_core(model: Any, packet: Packet) -> bool:
     """Which convention `precede sizes jang` has."""

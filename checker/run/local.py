@@ -17,7 +17,6 @@ from ..incarnations import can_mean
 
 Copy = tuple[MessageId | None, int]
 """(message, destination): what a packet in transit carries and where it goes; None for a signal."""
-Content = tuple[Packet | Signal, Sent | None]
 
 
 class Transit(NamedTuple):
@@ -39,11 +38,6 @@ class Transit(NamedTuple):
     def copy(self) -> Copy:
         """Its message and its destination."""
         return self.message, self.packet.to
-
-    @property
-    def content(self) -> Content:
-        """Everything but its number."""
-        return self.packet, self.sent
 
     @property
     def key(self) -> tuple[object, ...]:

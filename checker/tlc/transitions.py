@@ -1,4 +1,4 @@
-"""The two transition relations, compared one by one: every step is (the state before, what happens, the state after).
+"""The transition relations of TLC and precede in one form: every step is (the state before, what happens, the state after).
 
 TLC writes its own as a graph (`-dump dot,actionlabels`); what happens is the name of the action. Ours are those of the
 engine, by what happens: Send, SendAndDeliverOwn, Receive, ReceiveSignal, Internal, Joint, or the name that the
@@ -19,7 +19,6 @@ from ..errors import EnvironmentProblem
 from .mapping import Image, image_of, shape_of
 from .values import NotAValue, parse_state, show
 
-EXAMPLES = 3
 NODE = re.compile(r'^(-?\d+) \[label="((?:[^"\\]|\\.)*)"')
 EDGE = re.compile(r'^(-?\d+) -> (-?\d+) \[label="(\w+)')
 ESCAPED = re.compile(r"\\(.)")
@@ -55,32 +54,6 @@ class Numbers:
         return self.states[number]
 
 
-class TransitionSets(NamedTuple):
-    """The two relations compared: how many steps are in both or in one only, and the first few of these in words."""
-
-    common: int
-    only_ours: int
-    only_tlc: int
-    examples: tuple[str, ...]
-
-    @property
-    def equal(self) -> bool:
-        """Whether the relations are the same."""
-        return not self.only_ours and not self.only_tlc
-
-
-def compare_transitions(calls: ModelCalls, bounds: Bounds, graph: Path) -> TransitionSets:
-    """Compare the engine's transitions with those of TLC in `graph`. Raises EnvironmentProblem where that is no such
-    file."""
-    number = Numbers()
-    ours = set(steps_of_precede(calls, bounds, number))
-    theirs = set(steps_of_tlc(graph, number))
-    states = number.states
-    examples = [f"only in precede: {_in_words(t, states)}" for t in sorted(ours - theirs)[:EXAMPLES]]
-    examples += [f"only in TLC: {_in_words(t, states)}" for t in sorted(theirs - ours)[:EXAMPLES]]
-    return TransitionSets(len(ours & theirs), len(ours - theirs), len(theirs - ours), tuple(examples))
-
-
 def steps_of_precede(calls: ModelCalls, bounds: Bounds, number: Numbers) -> Iterator[Transition]:
     """The engine's transitions, those from states near the initial one first."""
     model, actions = calls.loaded.name, shape_of(calls.loaded.name).actions
@@ -110,10 +83,6 @@ def steps_of_tlc(graph: Path, number: Numbers) -> Iterator[Transition]:
 
 def _unescaped(escape: re.Match[str]) -> str:
     return "\n" if escape[1] == "n" else escape[1]
-
-
-def _in_words(transition: Transition, states: list[State]) -> str:
-    return f"{transition.action}: {changes(dict(states[transition.before]), dict(states[transition.after]))}"
 
 
 def changes(before: Image, after: Image) -> str:

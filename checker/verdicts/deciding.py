@@ -238,13 +238,3 @@ class Session:
         except PrecedeError as error:  # one run that fails does not take the others with it
             failed = {name: Outcome("failed", explanation=str(error)) for name in names}
             return Ran(run.evidence.engine, failed, run.task.bound, 0.0, stopped=str(error))
-
-
-def expected_verdict(row: Row) -> str:
-    """The verdict that follows from the row's expected outcomes. It must equal the registered verdict."""
-    answers = [
-        answer_of(evidence, name, expected.verdict)
-        for evidence in row.deciding
-        for name, expected in evidence.expect.items()
-    ]
-    return verdict_of(row, answers)

@@ -13,7 +13,7 @@ from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.claims import jang_proofs, jang_removals, jang_sizes
 from precede.checker.claims.jang_removals import Removal, removals
-from precede.checker.claims.jang_sizes import Bytes, Counted, core, dependents, full
+from precede.checker.claims.jang_sizes import Bytes, Counted, core, dependents
 from precede.checker.claims.registry import holds
 from precede.checker.engine import explore
 from precede.checker.history import Past, Sent
@@ -116,7 +116,6 @@ def test_what_a_copy_has() -> None:
     """Three tuples, one of them empty, and one pair: 3 * 4 + 3 * 2 + 6 bytes."""
     assert dependents(COPY) == Counted(tuples=3, pairs=4, nonempty=2)
     assert core(COPY) == Bytes(free=24, per_tuple=30, per_sender=28)
-    assert full(COPY) == Bytes(free=34, per_tuple=40, per_sender=38)
 
 
 @pytest.mark.sweep

@@ -118,7 +118,7 @@ def test_the_joint_runs_are_those_that_both_allow():
         if run.global_state() in seen:
             continue
         seen.add(run.global_state())
-        copies |= {transit.content for transit in run.in_transit.values()}
+        copies |= {transit[:2] for transit in run.in_transit.values()}
         parted |= {local[:2] for local in run.locals.values() if isinstance(local.state, Parted)}
         waiting += [(*schedule, event) for event in run.enabled()]
     found = compared("rst", "null", sends=2)

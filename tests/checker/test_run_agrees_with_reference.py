@@ -50,7 +50,7 @@ SYSTEMS = [
 
 def as_naive(run: Run) -> Global:
     """The state of a run as the reference explorer writes it."""
-    contents = [Transit(*transit.content) for transit in run.in_transit.values()]
+    contents = [Transit(*transit[:2]) for transit in run.in_transit.values()]
     network: Counter[object] | dict[object, tuple[Transit, ...]] = Counter(contents)
     if run.bounds.channel in ("fifo", "fifo-delivery"):
         network = {t.channel: tuple(other for other in contents if other.channel == t.channel) for t in contents}

@@ -75,7 +75,7 @@ def test_in_a_rendezvous_what_is_received_at_once_is_measured():
     while waiting:
         schedule = waiting.pop()
         state = Run(calls, bounds)
-        contents |= {t.content for event in schedule for t in state.apply(event).transmitted}
+        contents |= {t[:2] for event in schedule for t in state.apply(event).transmitted}
         waiting += [(*schedule, event) for event in state.enabled()]
     assert measure_sizes(calls, bounds).packets.count == len(contents)
 

@@ -75,7 +75,7 @@ back nothing else have the same ones: the pasts of all of them are the same."""
 
 def _around(run: Run, p: int) -> tuple[object, ...]:
     """The process with its past and what is in transit to it."""
-    return run.locals[p], tuple(tuple(t.content for t in run.on_channel(q, p)) for q in run.processes)
+    return run.locals[p], tuple(tuple(t[:2] for t in run.on_channel(q, p)) for q in run.processes)
 
 
 def moved(run: Run, event: Any) -> Move:

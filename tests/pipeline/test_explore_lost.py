@@ -21,7 +21,7 @@ from precede.checker.loading import load_model
 from precede.checker.pipeline.explore import search, shuffle
 from precede.checker.pipeline.explore.folder import level_marks
 from precede.checker.pipeline.explore.outcome import explore_on_spark
-from precede.checker.pipeline.explore.querying import open_views, rows_of, whole_levels
+from precede.checker.pipeline.explore.querying import computed, first_rows, open_views, whole_levels
 from precede.checker.pipeline.quick_sql.answers import quick_answer
 from precede.checker.result import Result
 
@@ -50,7 +50,7 @@ def test_the_folder_is_the_driver_s_whatever_the_default_file_system(spark: Spar
     assert result.verdict == "violated" and result.properties[0].trace_length == 3
     assert said(result) == said(in_memory())
     open_views(spark, tmp_path / "out")
-    assert rows_of(spark.sql("SELECT count(*) FROM states"), 1).rows == [[result.distinct_states]]
+    assert first_rows(computed(spark.sql("SELECT count(*) FROM states")), 1).rows == [[result.distinct_states]]
 
 
 def test_states_that_do_not_arrive_end_the_search_and_leave_no_trace(
@@ -110,7 +110,7 @@ def test_a_question_whose_states_a_worker_does_not_find_is_one_line(spark: Spark
     open_views(spark, out)
     shutil.rmtree(out / "states" / "level=2")
     with pytest.raises(EnvironmentProblem, match=f"^a worker cannot read {out}: every worker needs to see this folder"):
-        rows_of(spark.sql("SELECT sum(ways) FROM states"), 1)
+        first_rows(computed(spark.sql("SELECT sum(ways) FROM states")), 1)
 
 
 def test_workers_of_another_version_are_refused(

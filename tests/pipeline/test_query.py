@@ -13,7 +13,7 @@ from compared_explorations import on_spark
 from precede import QueryResult
 from precede.checker.bounds import Bounds
 from precede.checker.errors import EnvironmentProblem, UsageError
-from precede.checker.pipeline.explore.querying import Answer, ask_sql, cell, computed, first_rows, open_views, rows_of
+from precede.checker.pipeline.explore.querying import Answer, ask_sql, cell, computed, first_rows, open_views
 from precede.checker.pipeline.quick_sql.answers import quick_answer
 from precede.models.catalog import CATALOG
 from sql_queries import QUICK, drawn, summary
@@ -96,11 +96,11 @@ def test_a_wrong_question_is_told_in_one_line(asked: SparkSession) -> None:
             ask_sql(asked, sql)
         assert "\n" not in str(caught.value) and len(str(caught.value)) <= 500
     with pytest.raises(UsageError, match="DIVIDE_BY_ZERO"):
-        rows_of(ask_sql(asked, "SELECT 1/0"), 1)
+        first_rows(computed(ask_sql(asked, "SELECT 1/0")), 1)
 
 
 def test_rows_are_bounded_and_said_to_be(asked: SparkSession) -> None:
-    found = rows_of(ask_sql(asked, "SELECT level, states FROM levels"), 3)
+    found = first_rows(computed(ask_sql(asked, "SELECT level, states FROM levels")), 3)
     assert found == Answer(["level", "states"], [[0, 1], [1, 9], [2, 66]], complete=False)
 
 

@@ -21,7 +21,7 @@ from precede.checker.pipeline.study import job
 from precede.checker.pipeline.study.job import run_points
 from precede.checker.pipeline.study.points import Point, point_of, run_point, with_seeds
 from precede.checker.pipeline.study.studies import STUDIES, Settings
-from precede.checker.pipeline.study.tables import RESULTS, TIMES, finished, folder, read_points, write_point
+from precede.checker.pipeline.study.tables import RESULTS, finished, folder, read_points, write_point
 from precede.checker.pipeline.study.workload import Workload
 
 if TYPE_CHECKING:
@@ -37,7 +37,10 @@ KEYS = [point.key for point in POINTS]
 
 def rows(out: Path) -> list[dict[str, object]]:
     """What was found, without what differs from run to run."""
-    return [{k: v for k, v in row.items() if k not in TIMES} for row in read_points(out, KEYS)]
+    return [
+        {k: v for k, v in row.items() if k not in ("kernel_seconds", "drawing_seconds")}
+        for row in read_points(out, KEYS)
+    ]
 
 
 @pytest.fixture(scope="module")

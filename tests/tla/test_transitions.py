@@ -2,17 +2,51 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+from typing import NamedTuple
+
 import pytest
 
 from precede.checker.bounds import Bounds
+from precede.checker.calls import ModelCalls
 from precede.checker.tlc import run_tlc
 from precede.checker.tlc.declared import MODULES
-from precede.checker.tlc.transitions import compare_transitions
+from precede.checker.tlc.transitions import Numbers, State, Transition, changes, steps_of_precede, steps_of_tlc
 from slow_cases import quick
 from tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
 FIVE = [("rst", ""), ("ks", ""), ("jang", ""), ("gk", ""), ("sa", "K=1")]
+
+
+class TransitionSets(NamedTuple):
+    """The two relations compared: how many steps are in both or in one only, and the first few of these in words."""
+
+    common: int
+    only_ours: int
+    only_tlc: int
+    examples: tuple[str, ...]
+
+    @property
+    def equal(self) -> bool:
+        """Whether the relations are the same."""
+        return not self.only_ours and not self.only_tlc
+
+
+def compare_transitions(calls: ModelCalls, bounds: Bounds, graph: Path) -> TransitionSets:
+    """Compare the engine's transitions with those of TLC in `graph`. Raises EnvironmentProblem where that is no such
+    file."""
+    number = Numbers()
+    ours = set(steps_of_precede(calls, bounds, number))
+    theirs = set(steps_of_tlc(graph, number))
+    states = number.states
+    examples = [f"only in precede: {_in_words(t, states)}" for t in sorted(ours - theirs)[:3]]
+    examples += [f"only in TLC: {_in_words(t, states)}" for t in sorted(theirs - ours)[:3]]
+    return TransitionSets(len(ours & theirs), len(ours - theirs), len(theirs - ours), tuple(examples))
+
+
+def _in_words(transition: Transition, states: list[State]) -> str:
+    return f"{transition.action}: {changes(dict(states[transition.before]), dict(states[transition.after]))}"
 
 
 def relations(model, sends, folder, readings="", settings="", other=None):

@@ -6,7 +6,7 @@ import pytest
 
 from precede.checker.errors import SpecificationError, UsageError
 from precede.checker.verdicts import load_registry, select_rows
-from precede.checker.verdicts.deciding import expected_verdict
+from precede.checker.verdicts.deciding import answer_of, verdict_of
 from precede.checker.verdicts.loading import parse_rows
 from precede.checker.verdicts.rows import Expected, Row, parse_expected
 from precede.models.catalog import CATALOG
@@ -82,6 +82,16 @@ def test_the_registry_expects_something_of_every_run():
 
 def test_a_verdict_other_than_open_has_a_run_that_decides_it():
     assert [id for id, row in ROWS.items() if not row.deciding and row.verdict != "open"] == []
+
+
+def expected_verdict(row):
+    """The verdict that follows from the row's expected outcomes. It must equal the registered verdict."""
+    answers = [
+        answer_of(evidence, name, expected.verdict)
+        for evidence in row.deciding
+        for name, expected in evidence.expect.items()
+    ]
+    return verdict_of(row, answers)
 
 
 def test_every_verdict_follows_from_what_the_evidence_is_expected_to_say():

@@ -184,7 +184,6 @@ class Ordered(NamedTuple):
     events: Array
     place: Array
     blocked: Array
-    is_of_log: bool
 
 
 def ordered(execution: Execution, paired: Paired) -> Ordered:
@@ -192,7 +191,7 @@ def ordered(execution: Execution, paired: Paired) -> Ordered:
     processes, messages = len(execution.processes), len(execution.messages)
     if _follows(paired.role, execution.message, np.zeros(messages, np.uint8)):
         events = np.arange(execution.events, dtype=np.int64)
-        return Ordered(events, events, np.full(processes, -1, np.int64), True)
+        return Ordered(events, events, np.full(processes, -1, np.int64))
     start, lines = by_process(execution.process, processes)
     order, place, blocked = np.zeros(execution.events, np.int64), np.full(execution.events, -1), np.full(processes, -1)
     done = _sort(
@@ -200,7 +199,7 @@ def ordered(execution: Execution, paired: Paired) -> Ordered:
         blocked, np.zeros(messages, np.uint8), np.full(messages, -1, np.int32), np.full(processes, -1, np.int32),
         np.arange(processes)[::-1].copy(),
     )  # fmt: skip
-    return Ordered(order[:done], place, blocked, False)
+    return Ordered(order[:done], place, blocked)
 
 
 @kernel

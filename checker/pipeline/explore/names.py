@@ -108,11 +108,6 @@ def text_of_copy(copy: Packet | Signal) -> str:
     return json.dumps([copy.sender, copy.to, message, encode(copy.control)], separators=(",", ":"))
 
 
-def name_text(high: int, low: int) -> str:
-    """A name in hexadecimal; the lanes may be signed, as in tables."""
-    return f"{high & (2**64 - 1):016x}{low & (2**64 - 1):016x}"
-
-
 def collision_probability(states: int) -> float:
     """An upper bound of the probability that any two of so many different states have one name."""
     return min(1.0, states * (states - 1) / 2 / 2**128)

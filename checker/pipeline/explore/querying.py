@@ -124,12 +124,6 @@ def _changing(plan: Any) -> str:
     return found[1] if found else ""
 
 
-def rows_of(frame: DataFrame, most: int) -> Answer:
-    """At most so many rows of an answer. Raises UsageError for what cannot be computed, EnvironmentProblem where Spark
-    fails."""
-    return first_rows(computed(frame.limit(most + 1)), most)
-
-
 def first_rows(found: pa.Table, most: int) -> Answer:
     """At most so many rows of a table."""
     found = found.slice(0, most + 1)
@@ -139,7 +133,7 @@ def first_rows(found: pa.Table, most: int) -> Answer:
 
 
 def write_parquet(answer: DataFrame | pa.Table, path: Path) -> int:
-    """Write an answer as one Parquet file; how many rows. Raises what `rows_of` raises."""
+    """Write an answer as one Parquet file; how many rows. Raises what `computed` raises."""
     import pyarrow.parquet as pq
 
     found = answer if isinstance(answer, pa.Table) else computed(answer)
@@ -151,7 +145,7 @@ def write_parquet(answer: DataFrame | pa.Table, path: Path) -> int:
 
 
 def computed(frame: DataFrame) -> pa.Table:
-    """All rows of an answer. Raises what `rows_of` raises."""
+    """All rows of an answer. Raises UsageError if it cannot be computed, and EnvironmentProblem if Spark fails."""
     from py4j.protocol import Py4JError  # type: ignore[import-untyped]
     from pyspark.errors import PySparkException
 

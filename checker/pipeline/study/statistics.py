@@ -28,16 +28,6 @@ class Estimate(NamedTuple):
     high: float
     seeds: int
 
-    @property
-    def below_zero(self) -> bool:
-        """Whether the whole interval is."""
-        return self.high < 0
-
-    @property
-    def above_zero(self) -> bool:
-        """Whether the whole interval is."""
-        return self.low > 0
-
     def text(self, digits: int = 2) -> str:
         """The mean with half the interval, which one seed alone has not."""
         half = (self.high - self.low) / 2

@@ -70,9 +70,6 @@ COLUMNS: dict[str, tuple[pa.DataType, str]] = {
 
 RESULTS = pa.schema([pa.field(name, kind, metadata={"comment": text}) for name, (kind, text) in COLUMNS.items()])
 
-TIMES = ("kernel_seconds", "drawing_seconds")
-"""The columns that are not the same in every run of a point."""
-
 
 def folder(out: Place) -> Place:
     """Where the finished points of a study are."""

@@ -111,12 +111,6 @@ def numbered(first: int, block: str) -> Iterator[Line]:
             yield number, text
 
 
-def lines(path: Path) -> Iterator[Line]:
-    """The lines of a log that are not blank."""
-    for first, block in blocks(path):
-        yield from numbered(first, block)
-
-
 def split_prefix(line: str) -> tuple[str | None, str]:
     """The container or pod that is named before a line (None without one), and the rest of the line."""
     found = PREFIX.match(line)
