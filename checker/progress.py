@@ -6,7 +6,7 @@ import os
 import shutil
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from types import TracebackType
@@ -43,6 +43,17 @@ def progress_text(progress: Progress) -> str:
         f"{progress.states:,} states, {progress.transitions:,} transitions, frontier {progress.frontier:,}, "
         f"depth {progress.depth}, {rate:,.0f}{unit}/s, {size_text(progress.memory_bytes)}"
     )
+
+
+def counted(count: int, noun: str, plural: str = "") -> str:
+    """A count with its noun: "1 event", "1,200 events"."""
+    return f"{count:,} {noun}" if count == 1 else f"{count:,} {plural or noun + 's'}"
+
+
+def join_with_and(names: Sequence[str]) -> str:
+    """Join at least one name as in a sentence: "a, b and c"."""
+    *others, last = names
+    return f"{', '.join(others)} and {last}" if others else last
 
 
 def size_text(size: int) -> str:

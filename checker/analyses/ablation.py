@@ -20,7 +20,7 @@ from ..loading import LoadedModel
 from ..loading.labels import Labels
 from ..loading.user_code import execute, listed, one_line
 from ..progress import Progress
-from ..properties import UserProperty
+from ..properties import UserProperty, name_of
 from ..question import BY_STATES, Question
 from ..result import PropertyResult, Result
 from ..stop_reason import Stopped, StopReason, is_interrupt, reason_of
@@ -230,11 +230,6 @@ class Ablation:
 
     def _explored(self, calls: ModelCalls, on_progress: Callable[[Progress], None] | None, limits: Limits) -> Result:
         return examine(Question(calls, self.bounds, self.judged, search=BY_STATES, limits=limits), on_progress)
-
-
-def name_of(property: str | UserProperty) -> str:
-    """The name of a property."""
-    return property if isinstance(property, str) else property.name
 
 
 def default_properties(calls: ModelCalls) -> tuple[str, ...]:

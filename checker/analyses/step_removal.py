@@ -155,9 +155,8 @@ def _kept(node: ast.Assign | ast.AnnAssign, function: Function) -> ast.stmt:
             return changed
         raise _Impossible(f"{' and '.join(p.id for p in new)} has no value before it")
     changed = deepcopy(node)
-    kept = _Dropper({p.id for p in new})
     for target in changed.targets if isinstance(changed, ast.Assign) else []:
-        kept.visit(target)
+        _dropped(target, {p.id for p in new})
     return changed
 
 
@@ -167,31 +166,15 @@ def _parts(target: ast.expr) -> list[ast.expr]:
     return _parts(target.value) if isinstance(target, ast.Starred) else [target]
 
 
-class _Dropper(ast.NodeTransformer):
-    """Turns all targets but the names `new` into a name that nobody reads."""
-
-    def __init__(self, new: set[str]) -> None:
-        self.new = new
-
-    def visit_Tuple(self, node: ast.Tuple) -> ast.Tuple:
-        """Elements of a target that are no names are dropped too."""
-        node.elts = [self._element(element) for element in node.elts]
-        return node
-
-    def visit_List(self, node: ast.List) -> ast.List:
-        """As for a tuple."""
-        node.elts = [self._element(element) for element in node.elts]
-        return node
-
-    def _element(self, node: ast.expr) -> ast.expr:
-        if isinstance(node, ast.Tuple | ast.List):
-            return self.visit(node)  # type: ignore[no-any-return]
-        if isinstance(node, ast.Starred):
-            node.value = self._element(node.value)
-            return node
-        if isinstance(node, ast.Name) and node.id in self.new:
-            return node
-        return ast.copy_location(ast.Name(DROPPED, ast.Store()), node)
+def _dropped(target: ast.expr, new: set[str]) -> ast.expr:
+    """Return the target with every part but the names `new` replaced by a name that nobody reads."""
+    if isinstance(target, ast.Tuple | ast.List):
+        target.elts = [_dropped(element, new) for element in target.elts]
+    elif isinstance(target, ast.Starred):
+        target.value = _dropped(target.value, new)
+    elif not (isinstance(target, ast.Name) and target.id in new):
+        return ast.copy_location(ast.Name(DROPPED, ast.Store()), target)
+    return target
 
 
 def _never(node: ast.stmt) -> ast.If:

@@ -15,12 +15,13 @@ from ..errors import ModelError, UsageError
 from ..loading.digest import named
 from ..portable import peak_memory
 from ..progress import Progress
-from ..properties import ACROSS, UserProperty
+from ..properties import ACROSS, UserProperty, name_of
 from ..result import PropertyResult, Result, Witness
 from ..run import Run
 from ..run.explanations import explain_lasso, taken_and_explained
 from ..scenario import Scenario
 from ..stop_reason import OUT_OF_MEMORY
+from .arrays import Array
 from .breadth_first import BreadthFirst
 from .compiled import compilation_notes
 from .covered import judged_in, refuses_sends
@@ -107,7 +108,7 @@ def explore(
             judged_result(run, name, bits[name])
             if name in bits
             else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
-            for name in (p if isinstance(p, str) else p.name for p in properties)
+            for name in map(name_of, properties)
         ]
         results = [lasso_result(run, p.name, *lasso) if (lasso := lassos.get(p.name)) else p for p in results]
         if unsought:
@@ -145,46 +146,31 @@ def explore(
 
 def whole_states(calls: ModelCalls, bounds: Bounds) -> Iterator[WholeState]:
     """As `all_states`, for any model and any faults."""
-    space = StateSpace(calls, bounds, None, judge_facts=False)
-    decoder = Decoder(space)
-    with Watch(Limits(), None) as watch:
-        search = BreadthFirst(space, decoder, UserJudge(decoder, ()), watch, [])
-        for level in search.levels():
-            for rows in level:
-                yield from map(decoder.whole_state, rows)
-        _require_all(watch)
+    return (search.decoder.whole_state(row) for search, row in _all_rows(calls, bounds))
 
 
 def labelled_transitions(calls: ModelCalls, bounds: Bounds) -> Iterator[tuple[WholeState, str, WholeState]]:
     """Every transition once: the state before, what happens (`Decoder.kind`), the state after."""
-    space = StateSpace(calls, bounds, None, judge_facts=False)
-    decoder = Decoder(space)
-    with Watch(Limits(), None) as watch:
-        search = BreadthFirst(space, decoder, UserJudge(decoder, ()), watch, [])
-        for level in search.levels():
-            for row in (row for rows in level for row in rows):
-                before = decoder.whole_state(row)
-                for action, after in search.successors(row):
-                    yield before, decoder.kind(row, action), decoder.whole_state(after)
-        _require_all(watch)
+    for search, row in _all_rows(calls, bounds):
+        before = search.decoder.whole_state(row)
+        for action, after in search.successors(row):
+            yield before, search.decoder.kind(row, action), search.decoder.whole_state(after)
 
 
 def all_states(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[GlobalState]:
     """Every reachable global state once, as values, in breadth-first order."""
+    return (search.decoder.state(row) for search, row in _all_rows(calls, bounds, scenario))
+
+
+def _all_rows(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[tuple[Search, Array]]:
+    """Yield each reachable row with its search. Raises KeyboardInterrupt if Ctrl-C stops the search."""
     space = StateSpace(calls, bounds, scenario, judge_facts=False)
     decoder = Decoder(space)
     with Watch(Limits(), None) as watch:
         search = BreadthFirst(space, decoder, UserJudge(decoder, ()), watch, [])
-        for level in search.levels():
-            for rows in level:
-                yield from map(decoder.state, rows)
-        _require_all(watch)
-
-
-def _require_all(watch: Watch) -> None:
-    """Raise KeyboardInterrupt if Ctrl-C stopped the search, so that no caller mistakes some states for all."""
-    if watch.reason is not None:
-        raise KeyboardInterrupt
+        yield from ((search, row) for level in search.levels() for rows in level for row in rows)
+        if watch.reason is not None:
+            raise KeyboardInterrupt
 
 
 def judged_result(run: Search, name: str, bits: int) -> PropertyResult:

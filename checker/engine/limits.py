@@ -17,6 +17,7 @@ from ..hooks import notify
 from ..loading.user_code import running_call
 from ..portable import alarm_is_set, current_memory, set_alarm, signals
 from ..progress import Progress
+from ..progress import counted as counted
 from ..stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
 
 
@@ -167,8 +168,3 @@ class Watch:
                 f"the memory limit of {self.limits.memory_bytes:,} bytes was reached", StopReason.MEMORY
             )
         return self.reason is not None
-
-
-def counted(number: int, noun: str) -> str:
-    """A number with its noun: 1 state, 5,000 states."""
-    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"

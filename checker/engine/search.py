@@ -145,12 +145,7 @@ class Search:
 
     def tables(self, worker: Worker) -> tuple[Any, ...]:
         """The arguments that all kernels of `successors` share."""
-        space = self.space
-        return (
-            space.pasts, space.sends, space.held, space.locals, space.packets, space.steps, space.known_steps,
-            space.send_steps, space.local_packets, space.joints, space.joint_steps, space.system, space.script,
-            worker.missing, worker.found, worker.scratch, worker.successors,
-        )  # fmt: skip
+        return expansion_arguments(self.space, self.space, worker)
 
     def new_worker(self, rows: int) -> Worker:
         """Working space to expand `rows` rows at a time."""
@@ -337,6 +332,15 @@ class Search:
                 position = bit.bit_length() - 1
                 row = int(found.row[position])
                 self.hits[bit] = Hit(depth_of(row), row, int(found.action[position]))
+
+
+def expansion_arguments(space: Any, marked: Any, worker: Worker) -> tuple[Any, ...]:
+    """Return the arguments of the kernels of `successors`: `locals` and `packets` of `marked`, others of `space`."""
+    return (
+        space.pasts, space.sends, space.held, marked.locals, marked.packets, space.steps, space.known_steps,
+        space.send_steps, space.local_packets, space.joints, space.joint_steps, space.system, space.script,
+        worker.missing, worker.found, worker.scratch, worker.successors,
+    )  # fmt: skip
 
 
 def widened(rows: Array, length: int) -> Array:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from ..engine.limits import Limits, counted
-from ..progress import size_text
+from ..engine.limits import Limits
+from ..progress import counted, size_text
 from ..question import Question
 from .extrapolation import Estimate
 

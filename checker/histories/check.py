@@ -16,7 +16,7 @@ from ..engine.past_detail import FULL
 from ..engine.property_bits import MINIMALITY_PARTS, UserJudge, bits_of
 from ..engine.space import StateSpace
 from ..errors import ModelError, PropertyError, UsageError
-from ..properties import UserProperty
+from ..properties import UserProperty, name_of
 from ..result import LabelCount, PropertyResult, Witness
 from ..scenario import Scenario
 from ..stop_reason import OUT_OF_MEMORY
@@ -157,11 +157,7 @@ class Check:
 
     def _items(self) -> dict[int, str | UserProperty]:
         """The property of each bit that the closure violates."""
-        return {
-            bit: item
-            for item in self.properties
-            for bit in self._met(self.bits[item if isinstance(item, str) else item.name])
-        }
+        return {bit: item for item in self.properties for bit in self._met(self.bits[name_of(item)])}
 
     def shorten(self, most_states: int) -> bool:
         """Replace counterexamples by shorter ones; return whether all are now known to be shortest."""
@@ -204,7 +200,7 @@ class Check:
 
     def result_of(self, item: str | UserProperty) -> PropertyResult:
         """The verdict on one property."""
-        name = item if isinstance(item, str) else item.name
+        name = name_of(item)
         if name == "Delivery":
             return delivery(self.closure)
         counts = self._minimality_counts() if name == "Minimality" else {}

@@ -17,7 +17,7 @@ from ..engine.limits import Watch
 from ..engine.local_verdicts import NEEDLESS_DELAY
 from ..engine.property_bits import UserJudge, bits_of
 from ..engine.space import StateSpace
-from ..properties import UserProperty
+from ..properties import UserProperty, name_of
 from ..result import Witness
 from ..scenario import Scenario, ScriptedMessage, scripted_bounds
 from .closure import Closure
@@ -93,7 +93,7 @@ def shorten(
     for bit, own in here.items():
         if own in run.hits:
             item = items[bit]
-            shorter = witness_of(run, own, item if isinstance(item, str) else item.name)
+            shorter = witness_of(run, own, name_of(item))
             if len(shorter.schedule) < len(found[bit].schedule):
                 found[bit] = shorter
     levels.close()
@@ -103,7 +103,7 @@ def shorten(
 def _search(calls: ModelCalls, scenario: Scenario | None, bit: int, item: Item, watch: Watch) -> Witness | None:
     """The shortest run with these sends that shows the violation. None checks the initial states."""
     bounds = calls.bounds if scenario is None else scripted_bounds(scenario, calls.bounds)
-    name = item if isinstance(item, str) else item.name
+    name = name_of(item)
     bit = _bit_of(bit, item, (item,))
     space = StateSpace(calls, bounds, scenario, judge_facts=name == "Minimality")
     decoder = Decoder(space)

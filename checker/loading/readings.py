@@ -10,6 +10,7 @@ from precede.models import Model, Reading
 from precede.models.catalog import CATALOG
 
 from ..errors import SpecificationError, UnknownReading, UsageError
+from ..progress import join_with_and
 
 FORM = re.compile(r"([A-Za-z]+-\d+)([A-Za-z]*)")
 
@@ -52,15 +53,10 @@ def _parse(name: str, model: type[Model], text: str) -> tuple[str, str]:
         raise UsageError(f"--reading {text}: {which} ({variants})")
     others = [other for other, cls in CATALOG.items() if wanted in cls.readings()]
     if others:
-        raise UsageError(f"--reading {text}: {wanted} is a reading of {_all_of(others)}, not of {name}")
+        raise UsageError(f"--reading {text}: {wanted} is a reading of {join_with_and(others)}, not of {name}")
     near = get_close_matches(wanted, readings, 1, 0.6)
     hint = f"did you mean {near[0]}?" if near else f"{name} has {', '.join(readings) or 'no readings'}"
     raise UnknownReading(f"--reading {text}: there is no reading {wanted}: {hint}", wanted)
-
-
-def _all_of(names: Sequence[str]) -> str:
-    *others, last = names
-    return f"{', '.join(others)} and {last}" if others else last
 
 
 def _example(readings: dict[str, Reading]) -> str:

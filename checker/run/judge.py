@@ -7,7 +7,7 @@ from typing import Any
 
 from precede.models import Packet
 
-from ..properties import ACROSS, UserProperty
+from ..properties import ACROSS, UserProperty, name_of
 from ..result import JointEvent
 from . import Run, StepTaken
 from .local import Local, Transit
@@ -24,7 +24,7 @@ class Judge:
     """
 
     def __init__(self, properties: tuple[str | UserProperty, ...]) -> None:
-        self.names = frozenset(p if isinstance(p, str) else p.name for p in properties)
+        self.names = frozenset(map(name_of, properties))
         self._own = tuple(p for p in properties if isinstance(p, UserProperty))
         self.refused: dict[str, Mapping[str, Any]] = {}
         """For each violated property of the user, the latest values to which it answered False."""

@@ -10,6 +10,7 @@ from precede.models import Message, Packet, Signal
 from ..event_text import name
 from ..history import Past
 from ..loading.user_code import raise_if_stop
+from ..programs.protocol import quoted
 from ..properties import KINDS, UserProperty, as_given
 
 LONGEST = 300
@@ -56,5 +57,4 @@ def _shown(value: Any) -> str:
 
 
 def _short(text: str) -> str:
-    text = text if len(text) <= LONGEST else text[: LONGEST - 3] + "..."
-    return "".join(c if c.isprintable() else " " for c in text)
+    return quoted(text, LONGEST)

@@ -14,7 +14,7 @@ from ..errors import INCOMPLETE, STUCK, VIOLATED
 from ..formats import SEEK
 from ..loading import LoadedModel
 from ..programs import Program
-from ..properties import UserProperty
+from ..properties import UserProperty, name_of
 from ..result import Judged
 from ..trace import Trace
 from ..trace.text import show_run
@@ -122,7 +122,7 @@ def seek(
     `seconds` limits only the search. Ctrl-C ends the shrinking early.
     """
     sought = Seeking(loaded, bounds, properties, seed).seek(runs, seconds, on_text)
-    names = {p if isinstance(p, str) else p.name: p for p in properties}
+    names = {name_of(p): p for p in properties}
     violations = {}
     with Watch(Limits(), None) as watch:
         for name, sighting in sorted(sought.found.items()):

@@ -16,7 +16,7 @@ from ..bounds import Bounds
 from ..engine import Limits
 from ..engine.limits import Watch
 from ..loading import LoadedModel
-from ..properties import UserProperty
+from ..properties import UserProperty, name_of
 from ..result import Schedule, SendEvent
 from ..run.judge import Judge
 from .call_cache import RememberedCalls
@@ -74,7 +74,7 @@ class Seeking:
         self.calls = RememberedCalls(loaded, bounds)
         self.seed = seed
         self.sought = Sought()
-        self._open = {p if isinstance(p, str) else p.name: p for p in properties}
+        self._open = {name_of(p): p for p in properties}
         self._seen: Counter[Hashable] = Counter()
         self._corpus: list[tuple[Script, Hashable]] = []
 

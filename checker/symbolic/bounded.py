@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..coverage import NEEDS
-from ..engine.limits import counted
 from ..errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, UsageError
 from ..formats import BOUNDED
+from ..progress import counted
 from ..result import ReceiveEvent, Schedule, SendEvent, Witness
 from ..run import ImpossibleStep, Run, Transit
 from ..run.explanations import explained

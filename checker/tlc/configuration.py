@@ -10,7 +10,7 @@ from typing import Any
 from ..bounds import Bounds
 from ..claims import CLAIMS
 from ..errors import UsageError
-from ..properties import UserProperty
+from ..properties import UserProperty, name_of
 from .declared import MODULES, SUPPLIED_TEXTS, declared_readings, declared_settings, definitions
 
 INVARIANTS = {
@@ -57,7 +57,7 @@ def require_specification(model: str, properties: Sequence[str | UserProperty], 
         raise UsageError("--scenario: the TLA+ specifications follow no script; use `precede check` with it")
     known = definitions(MODULES[model])
     for wanted in properties:
-        name = wanted if isinstance(wanted, str) else wanted.name
+        name = name_of(wanted)
         if name != "Minimality" and not known.issuperset(counterpart(name)):
             raise UsageError(f"--property {name}: it has no TLA+ counterpart; use `precede check`, or one of "
                              f"{', '.join(stated(model))}")  # fmt: skip
@@ -73,7 +73,7 @@ def stated(model: str) -> list[str]:
 def invariants_of(model: str, properties: Sequence[str | UserProperty]) -> tuple[str, ...]:
     """The invariants that judge `properties` of the model, TypeOK first; none for what is not applicable to it."""
     known = definitions(MODULES[model])
-    names = [name if isinstance(name, str) else name.name for name in properties]
+    names = [name_of(name) for name in properties]
     wanted = [invariant for name in names for invariant in counterpart(name) if invariant in known]
     return ("TypeOK", *(_or_semantic(invariant, known) for invariant in wanted))
 

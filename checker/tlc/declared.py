@@ -16,6 +16,7 @@ from precede.models.catalog import CATALOG
 
 from ..bounds import Bounds
 from ..errors import UsageError
+from ..progress import join_with_and
 
 MODULES = {
     "rst": "RST",
@@ -215,5 +216,4 @@ def _require_reading(model: str, reading_id: str, letter: str) -> None:
 
 
 def _listed(names: Sequence[str]) -> str:
-    *others, last = names
-    return f"{', '.join(others)} and {last} only" if others else f"{last} only"
+    return f"{join_with_and(names)} only"

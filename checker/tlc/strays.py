@@ -36,9 +36,9 @@ def _nearest(steps: Iterable[Transition], number: Numbers, strays: frozenset[Fro
         if step.after == 0 or step.after in first:
             continue
         first[step.after] = step
-        if number.state(0) in strays:
+        if number.states[0] in strays:
             return []
-        if number.state(step.after) in strays:
+        if number.states[step.after] in strays:
             path = [step]
             while path[-1].before:
                 path.append(first[path[-1].before])
@@ -51,7 +51,7 @@ def _in_words(calls: ModelCalls, bounds: Bounds, path: list[Transition], number:
     where nothing else changes."""
     if not path:
         return ()
-    images = [dict(number.state(0)), *(dict(number.state(step.after)) for step in path)]
+    images = [dict(number.states[0]), *(dict(number.states[step.after]) for step in path)]
     events = followed(calls, bounds, images)
     words = [step.label for step in record(calls, bounds, events).steps]
     words += [f"{step.action}, which the Python model does not do" for step in path[len(words) :]]

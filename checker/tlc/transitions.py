@@ -49,10 +49,6 @@ class Numbers:
             self.states.append(state)
         return self.numbers[state]
 
-    def state(self, number: int) -> State:
-        """The state with this number."""
-        return self.states[number]
-
 
 def steps_of_precede(calls: ModelCalls, bounds: Bounds, number: Numbers) -> Iterator[Transition]:
     """The engine's transitions, those from states near the initial one first."""

@@ -31,8 +31,10 @@ def long_costs(
     n = len(execution.processes)
     if n > MOST_PROCESSES:
         return None
+    from ..study.kernels import most_in_transit
+
     schedule, is_real = _schedule(execution, paired, order)
-    if len(schedule.dest) * n * n > MOST_CELLS or _most_in_transit(schedule) * n * n > MOST_IN_TRANSIT:
+    if len(schedule.dest) * n * n > MOST_CELLS or most_in_transit(schedule) * n * n > MOST_IN_TRANSIT:
         return None
     with ThreadPoolExecutor(THREADS) as threads:
         found = threads.map(lambda name: _cost(name, schedule, is_real), algorithms)
@@ -109,9 +111,3 @@ def _schedule(execution: Execution, paired: Paired, order: Ordered) -> tuple[Any
         processes=n,
     )
     return schedule, is_real
-
-
-def _most_in_transit(schedule: Any) -> int:
-    last = np.maximum.reduceat(schedule.arrived, schedule.first[:-1]) if len(schedule.sent) else np.zeros(0)
-    gone = np.searchsorted(np.sort(last), schedule.sent)
-    return int((np.arange(1, len(schedule.sent) + 1) - gone).max(initial=0))

@@ -9,6 +9,7 @@ from rich.text import Text
 
 from ...errors import INCOMPLETE, VIOLATED
 from ...formats.audit import AUDIT
+from ...progress import counted
 from ...report import aligned
 from ...trace.values import printable
 from .accounts import Lines, listed
@@ -237,8 +238,3 @@ def _costs(document: Document) -> Iterator[str]:
     if costs:
         told = (f"{name} {cost['bytes_mean']:.1f} (largest {cost['bytes_most']:,})" for name, cost in costs.items())
         yield f"bytes that an algorithm would add to a packet, on average: {', '.join(told)}"
-
-
-def counted(count: int, noun: str, plural: str = "") -> str:
-    """A count with its noun: "1 event", "1,200 events"."""
-    return f"{count:,} {noun}" if count == 1 else f"{count:,} {plural or noun + 's'}"

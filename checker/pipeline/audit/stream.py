@@ -18,6 +18,7 @@ from threading import Thread
 
 from ...errors import HOLDS, INCOMPLETE, VIOLATED, EnvironmentProblem, UsageError
 from ...files import WINDOWS_BYTES, encoding_of
+from ...progress import counted
 from .accounts import ONE_PROCESS, Account
 from .monitor import Event, Finding, Monitor
 from .readers.columns import MAGIC
@@ -26,7 +27,6 @@ from .readers.encodings import GZIP, Line, LineBuffer, numbered
 from .readers.fields import STANDARD
 from .readers.records import Entry, skipped, table_of
 from .readers.shiviz import record_of
-from .report import counted
 from .sources import Log
 from .tables import BROKEN, DELIVER, RECEIVE, SEND, UNCLEAR, short
 

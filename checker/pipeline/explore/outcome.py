@@ -24,7 +24,7 @@ from ...engine.visited import half_of, refill_rows
 from ...errors import ModelError
 from ...loading.digest import digest_of, named
 from ...portable import peak_memory
-from ...properties import AT_RISK, UserProperty, require_local
+from ...properties import AT_RISK, UserProperty, name_of, require_local
 from ...question import Question
 from ...result import PropertyResult, Result
 from ...scenario import Scenario
@@ -66,7 +66,7 @@ def question_of(
         "digest": digest_of(calls.loaded.model),
         "bounds": bounds.as_json(),
         "scenario": scenario.text if scenario else None,
-        "properties": [p if isinstance(p, str) else p.name for p in properties],
+        "properties": [name_of(p) for p in properties],
         "to_the_end": to_the_end,
     }
 
@@ -79,7 +79,7 @@ def with_stored_properties(problem: Question, out: Place) -> tuple[Question, tup
     if not (out / "exploration.json").is_file():
         return problem, ()
     begun = read_question(out).get("properties")
-    names = [item if isinstance(item, str) else item.name for item in problem.properties]
+    names = [name_of(item) for item in problem.properties]
     if not isinstance(begun, list) or [name for name in names if name in begun or name not in AT_RISK] != begun:
         return problem, ()
     left = [name for name in names if name not in begun]
@@ -150,7 +150,7 @@ def explore_on_spark(
                 judged_result(run, name, bits[name])
                 if name in bits
                 else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
-                for name in (p if isinstance(p, str) else p.name for p in properties)
+                for name in map(name_of, properties)
             ]
     finally:
         folder.close()

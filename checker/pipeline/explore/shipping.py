@@ -15,6 +15,7 @@ import numpy as np
 from ...engine.arrays import FULL, Array, Map, new_table, pair_key, place_of, refill, reserve_map
 from ...engine.compiled import kernel
 from ...engine.enabled_actions import Script, System
+from ...engine.search import expansion_arguments
 from ...engine.space import StateSpace
 from ...engine.storage import Storage
 from ...version import TOOL
@@ -147,11 +148,7 @@ class Known(Storage):
 
     def tables(self, worker: Any) -> tuple[Any, ...]:
         """The arguments that all kernels of expansion share, with the arrays of one worker (`engine.search`)."""
-        return (
-            self.pasts, self.sends, self.held, self.locals, self.packets, self.steps, self.known_steps,
-            self.send_steps, self.local_packets, self.joints, self.joint_steps, self.system, self.script,
-            worker.missing, worker.found, worker.scratch, worker.successors,
-        )  # fmt: skip
+        return expansion_arguments(self, self, worker)
 
 
 class Here:
@@ -180,12 +177,7 @@ class Seen:
 
     def tables(self, worker: Any) -> tuple[Any, ...]:
         """As those of `Known`."""
-        space = self.space
-        return (
-            space.pasts, space.sends, space.held, self.locals, self.packets, space.steps, space.known_steps,
-            space.send_steps, space.local_packets, space.joints, space.joint_steps, space.system, space.script,
-            worker.missing, worker.found, worker.scratch, worker.successors,
-        )  # fmt: skip
+        return expansion_arguments(self.space, self, worker)
 
 
 def extended(array: Array, begin: int, column: Array) -> Array:

@@ -123,12 +123,14 @@ def _seeds(rows: Rows, other: str, load: str, n: int) -> dict[int, float]:
     return {seed: one[seed] / two[seed] for seed in one.keys() & two.keys()}
 
 
+def _jang_means(rows: Rows, figure: Callable[[Row], float | None]) -> list[tuple[str, Estimate]]:
+    """Return the mean of a figure of Jang's algorithm at each load and size, with the name of that point."""
+    sizes = rows.values("processes")
+    return [(f"{load}, n = {n}", _at(rows, "jang", load, n).mean(figure)) for load in _loads(rows) for n in sizes]
+
+
 def _every_sender(rows: Rows) -> tuple[str, str]:
-    shares = [
-        (f"{load}, n = {n}", _at(rows, "jang", load, n).mean(lambda row, n=n: row["senders"] / n))  # type: ignore[misc]
-        for load in _loads(rows) for n in rows.values("processes")
-    ]  # fmt: skip
-    return _both(shares, 0.999, below=False)
+    return _both(_jang_means(rows, lambda row: row["senders"] / row["processes"]), 0.999, below=False)
 
 
 def _by_destination(row: Row) -> float | None:
@@ -137,20 +139,12 @@ def _by_destination(row: Row) -> float | None:
 
 
 def _more_than_destinations(rows: Rows) -> tuple[str, str]:
-    ratios = [
-        (f"{load}, n = {n}", _at(rows, "jang", load, n).mean(_by_destination))
-        for load in _loads(rows) for n in rows.values("processes")
-    ]  # fmt: skip
-    return _both(ratios, 1.0, below=False)
+    return _both(_jang_means(rows, _by_destination), 1.0, below=False)
 
 
 def _sizes(rows: Rows) -> tuple[str, str]:
     """RST has 4 bytes and PRS 6 by the byte model, so what is to be measured is Jang's."""
-    sizes = [
-        (f"{load}, n = {n}", _at(rows, "jang", load, n).mean(lambda row: row["bytes"] / row["units"]))
-        for load in _loads(rows) for n in rows.values("processes")
-    ]  # fmt: skip
-    verdict, figures = _both(sizes, 6.0, below=False)
+    verdict, figures = _both(_jang_means(rows, lambda row: row["bytes"] / row["units"]), 6.0, below=False)
     return verdict, f"RST 4, PRS 6 bytes; Jang {figures}"
 
 

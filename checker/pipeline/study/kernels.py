@@ -63,7 +63,7 @@ def simulate(
     each, `on_pause` gets the place and the algorithm's state. A kernel that sends signals cannot pause.
     """
     kernel = KERNELS[name]
-    slots = min(len(schedule.sent), _in_transit(schedule) * 5 // 4 + 64)
+    slots = min(len(schedule.sent), most_in_transit(schedule) * 5 // 4 + 64)
     room, signals = 8 * schedule.processes + 64, schedule.processes * len(schedule.sent) if kernel.signals else 0
     begun = time.process_time()
     while True:
@@ -89,11 +89,11 @@ def simulate(
         room, signals = (2 * room if code == ROOM else room), (2 * signals if code == SIGNALS else signals)
 
 
-def _in_transit(schedule: Schedule) -> int:
-    """The largest number of messages with a copy in transit at one time."""
-    last = np.maximum.reduceat(schedule.arrived, schedule.first[:-1])
-    gone = np.searchsorted(np.sort(last), schedule.sent, side="left")
-    return int((np.arange(1, len(schedule.sent) + 1) - gone).max())
+def most_in_transit(schedule: Schedule) -> int:
+    """Return the largest number of messages with a copy in transit at one time."""
+    last = np.maximum.reduceat(schedule.arrived, schedule.first[:-1]) if len(schedule.sent) else np.zeros(0)
+    gone = np.searchsorted(np.sort(last), schedule.sent)
+    return int((np.arange(1, len(schedule.sent) + 1) - gone).max(initial=0))
 
 
 def _out(schedule: Schedule, signals: int, detailed: bool) -> Out:

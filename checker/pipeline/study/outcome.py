@@ -13,6 +13,9 @@ from numpy.typing import NDArray
 
 from .workload import Schedule
 
+COUNTS = ("causal_order_violations", "duplicates", "never_delivered")
+"""The fields of `simulation.Violations`; a kernel does not count them."""
+
 PER_SEND = ("copies_per_send", "bytes_per_send", "signals_per_send", "signal_units_per_send", "signal_bytes_per_send")
 """Figures of the sends in the time in which every process is measured."""
 

@@ -17,12 +17,10 @@ from ...loading.user_code import one_line, prints_to_stderr
 from ...programs.model import LiveProgram, Program
 from ...report import aligned
 from ...result import JobResult
-from .outcome import figures
+from .outcome import COUNTS, figures
 from .purity import require_pure
 from .workload import Workload, draw
 
-COUNTS = ("causal_order_violations", "duplicates", "never_delivered")
-"""The fields of `simulation.Violations`; a kernel does not count them."""
 SUMMED = (*COUNTS, "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
 NO_SENDS = (
     "\nNo send fell into the time in which every process is measured, so there is no figure per send: measure more "

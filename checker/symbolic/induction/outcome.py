@@ -10,6 +10,7 @@ from rich.text import Text
 
 from ...errors import HOLDS, INCOMPLETE, VIOLATED
 from ...formats import THEOREM
+from ...properties import name_of
 from ...question import Question
 from ...report import CHANNEL_TEXT, aligned, assumptions, unchecked_order, warning_lines
 from ...result import Sending
@@ -79,7 +80,7 @@ class Outcome:
     @property
     def names(self) -> list[str]:
         """The properties that were to be proved."""
-        return [p if isinstance(p, str) else p.name for p in self.question.properties]
+        return [name_of(p) for p in self.question.properties]
 
     @property
     def global_sends(self) -> int:

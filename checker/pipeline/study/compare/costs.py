@@ -15,7 +15,6 @@ MOMENTS = 8
 """How often the memory is measured in a run."""
 SAMPLED = 32
 """The states of at most this many processes are measured at one moment."""
-COUNTS = ("causal_order_violations", "duplicates", "never_delivered")
 
 
 class Run(NamedTuple):

@@ -13,8 +13,9 @@ from precede.models.sa import SA
 
 from ....loading import LoadedModel
 from ..kernels import simulate
+from ..outcome import COUNTS
 from ..workload import Schedule
-from .costs import COUNTS, NUMBER_BYTES, Run, sampled
+from .costs import NUMBER_BYTES, Run, sampled
 from .model_run import numbers_in
 
 KERNEL_OF = {"rst": "rst", "ks": "ks", "jang": "jang", "gk": "gk", "sa": "sa", "sa-mixed": "sa"}

@@ -8,10 +8,10 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ....files import spreadsheet_text
+from ..outcome import COUNTS
 from ..picturing import value_text
 from ..statistics import Estimate, Row, estimate
 from ..workload import Workload
-from .costs import COUNTS
 
 COLUMNS = {
     "bytes": ("bytes", 1),
