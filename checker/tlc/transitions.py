@@ -1,4 +1,4 @@
-"""The transition relations of TLC and precede in one form: every step is (the state before, what happens, the state after).
+"""The transitions of TLC and precede in one form: each is (the state before, what happens, the state after).
 
 TLC writes its own as a graph (`-dump dot,actionlabels`); what happens is the name of the action. Ours are those of the
 engine, by what happens: Send, SendAndDeliverOwn, Receive, ReceiveSignal, Internal, Joint, or the name that the
