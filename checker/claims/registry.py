@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
 
 Judge = Callable[..., bool]
 
@@ -35,8 +34,3 @@ def claim(id: str, *models: str, statement: str) -> Callable[[Judge], Judge]:
         return judge
 
     return register
-
-
-def holds(id: str, **values: Any) -> bool:
-    """Ask one claim directly."""
-    return CLAIMS[id].judge(**values)

@@ -14,8 +14,8 @@ from ..errors import EnvironmentProblem, SpecificationError
 from ..result import Event
 from ..run import Run
 from ..tlc.configuration import require_specification
-from ..tlc.mapping import Image, image_of
-from ..tlc.schedule import whole_state
+from ..tlc.mapping import Image
+from ..tlc.schedule import image_of_run
 from ..tlc.values import Function, Value
 from ..trace import Trace, record
 from ..trace.data import MOST_STEPS
@@ -44,7 +44,7 @@ def trace_of_dump(calls: ModelCalls, bounds: Bounds, states: list[dict[str, Any]
     """
     require_specification(calls.loaded.name, ())
     run, schedule = Run(calls, bounds), list[Event]()
-    if not _can_be(states[0], _image(run)):
+    if not _can_be(states[0], image_of_run(run)):
         raise SpecificationError(f"TLC's initial state is not that of {calls.loaded.name}")
     for wanted in states[1:]:
         event, run = _step_to(run, wanted, len(schedule) + 1)
@@ -56,13 +56,9 @@ def _step_to(run: Run, wanted: dict[str, Any], number: int) -> tuple[Event, Run]
     for event in run.enabled():
         after = run.branch()
         after.take(event)
-        if _can_be(wanted, _image(after)):
+        if _can_be(wanted, image_of_run(after)):
             return event, after
     raise SpecificationError(f"step {number} of TLC's counterexample is no step of {run.calls.loaded.name}")
-
-
-def _image(run: Run) -> Image:
-    return image_of(run.calls.loaded.name, whole_state(run), run.bounds.channel)
 
 
 def _can_be(written: Any, value: Value | Image) -> bool:

@@ -13,6 +13,7 @@ from ..errors import INCOMPLETE, VIOLATED
 from ..pipeline.audit import report
 from ..pipeline.audit.auditing import Audited
 from ..pipeline.audit.tables import short
+from ..progress import counted
 from ..trace.data import Trace
 from ..trace.reading import parse_trace
 from ..trace.values import printable
@@ -68,7 +69,7 @@ def _execution(execution: dict[str, Any], traces: Sequence[Trace], runs: list[Tr
         if trace := by_delivery.get((short(one["early"]), short(one["process"]))):
             runs.append(trace)
             link = f'<a href="#trace={len(runs)}&amp;step={trace.violated_after}">step through</a>'
-        delay = "for ever" if one["held_events"] is None else report.counted(one["held_events"], "event")
+        delay = "for ever" if one["held_events"] is None else counted(one["held_events"], "event")
         delay += "" if one["held_time"] is None else f", {one['held_time']:g} in the log's time"
         late, where = one["late"] or "a message that is never delivered", f"{one['early_file']}:{one['early_line']}"
         rows.append([*map(_text, (one["early"], one["process"], late, where, delay)), link])

@@ -22,7 +22,7 @@ def schedule_of(calls: ModelCalls, bounds: Bounds, trace: Sequence[Image], loop:
     where a step of TLC is no step of the Python model.
     """
     run = Run(calls, bounds)
-    if _image(run) not in namings(trace[0]):
+    if image_of_run(run) not in namings(trace[0]):
         raise SpecificationError(f"TLC's initial state is not that {_of_the_model(calls)}")
     events: list[Event] = []
     for wanted in [*trace[1:], *([] if loop is None else [trace[loop]])]:
@@ -50,7 +50,7 @@ def _step_to(run: Run, wanted: Image, number: int) -> tuple[Event, Run]:
     for event in run.enabled():
         after = run.branch()
         after.apply(event)
-        if _image(after) in images:
+        if image_of_run(after) in images:
             return event, after
     raise SpecificationError(f"step {number} of TLC's counterexample is no step {_of_the_model(run.calls)}")
 
@@ -59,7 +59,8 @@ def _of_the_model(calls: ModelCalls) -> str:
     return f"of the Python model {calls.loaded.name}: compare them with --states"
 
 
-def _image(run: Run) -> Image:
+def image_of_run(run: Run) -> Image:
+    """Return the state that a run has reached, as the variables of the model's specification."""
     return image_of(run.calls.loaded.name, whole_state(run), run.bounds.channel)
 
 

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from judged_claims import false_claims, judged
+from judged_claims import false_claims, holds, judged
 from precede.checker.claims import baselines
-from precede.checker.claims.registry import CLAIMS, holds
+from precede.checker.claims.registry import CLAIMS
 from precede.checker.history import Past, Sent
 from precede.models import Message, Model, Packet
 from precede.models.birman_joseph import BirmanJoseph

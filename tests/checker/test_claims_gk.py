@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from judged_claims import claims_in, false_claims, judged
+from judged_claims import claims_in, false_claims, holds, judged
 from precede.checker.claims import gk, gk_events
 from precede.checker.claims.gk_events import (
     Clocks,
@@ -20,7 +20,6 @@ from precede.checker.claims.gk_events import (
     semantic_past,
     weak_pairs,
 )
-from precede.checker.claims.registry import holds
 from precede.checker.history import Past, Sent
 from precede.models import Message
 from precede.models.gk import GK

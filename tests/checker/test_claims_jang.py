@@ -6,9 +6,8 @@ from functools import cache
 
 import pytest
 
-from judged_claims import claims_in, false_claims, judged
+from judged_claims import claims_in, false_claims, holds, judged
 from precede.checker.claims import jang
-from precede.checker.claims.registry import holds
 from precede.checker.history import Past, Sent
 from precede.models import Message, Packet
 from precede.models.jang import Jang, JangControl, JangState

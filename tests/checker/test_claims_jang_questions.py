@@ -8,13 +8,12 @@ from typing import Any
 
 import pytest
 
-from judged_claims import claims_in, false_claims, judged, levels, objects
+from judged_claims import claims_in, false_claims, holds, judged, levels, objects
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.claims import jang_proofs, jang_removals, jang_sizes
 from precede.checker.claims.jang_removals import Removal, removals
 from precede.checker.claims.jang_sizes import Bytes, Counted, core, dependents
-from precede.checker.claims.registry import holds
 from precede.checker.engine import explore
 from precede.checker.history import Past, Sent
 from precede.checker.loading import LoadedModel

@@ -6,9 +6,9 @@ from functools import cache
 
 import pytest
 
-from judged_claims import claims_in, false_claims, judged
+from judged_claims import claims_in, false_claims, holds, judged
 from precede.checker.claims import ks
-from precede.checker.claims.registry import CLAIMS, holds
+from precede.checker.claims.registry import CLAIMS
 from precede.checker.history import Past
 from precede.models import Message, Packet
 from precede.models.ks import KS, Entries, KSState

@@ -6,10 +6,9 @@ from functools import cache
 
 import pytest
 
-from judged_claims import claims_in, false_claims, judged
+from judged_claims import claims_in, false_claims, holds, judged
 from precede.checker.claims import ks_conditions, ks_entries, ks_steps
 from precede.checker.claims.ks_conditions import necessary, sufficient, sufficient_as_printed
-from precede.checker.claims.registry import holds
 from precede.checker.history import Past, Sent
 from precede.models import Message
 from precede.models.ks import KS, FrozenEntries, Id, KSState

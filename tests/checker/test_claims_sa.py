@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-from judged_claims import claims_in, false_claims, judged
+from judged_claims import claims_in, false_claims, holds, judged
 from precede.checker.claims import sa
-from precede.checker.claims.registry import CLAIMS, holds
+from precede.checker.claims.registry import CLAIMS
 from precede.checker.history import Past
 from precede.models import Message, Packet, Signal
 from precede.models.rst import RST, RSTState

@@ -7,9 +7,8 @@ from typing import Any
 
 import pytest
 
-from judged_claims import claims_in, false_claims, judged
+from judged_claims import claims_in, false_claims, holds, judged
 from precede.checker.claims import sa_sizes
-from precede.checker.claims.registry import holds
 from precede.checker.claims.sa_sizes import bitmap, grouped, triples
 from precede.models import Message, Packet
 from precede.models.sa import SA

@@ -95,3 +95,8 @@ def _steps(state: Global, action: Any, after: Global) -> Iterator[dict[str, Any]
         return
     before, local = state.locals[process - 1], after.locals[process - 1]
     yield {"process": process, "before": before.state, "event": event, "after": local.state, "past": local.past}
+
+
+def holds(id: str, **values: Any) -> bool:
+    """Evaluate one claim on the given values."""
+    return CLAIMS[id].judge(**values)

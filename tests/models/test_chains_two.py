@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from judged_claims import holds
 from precede.checker.claims.chains import in_order
-from precede.checker.claims.registry import holds
 from precede.checker.history import Past
 from precede.models import Message, Packet, Step
 from precede.models.chains_two import ChainsTwo, ChainsTwoState, Identifiers
