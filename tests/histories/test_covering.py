@@ -53,7 +53,6 @@ def test_the_pairs_that_meet_are_just_those_of_reachable_global_states(bounds: B
     assert together == set(met)
 
 
-@pytest.mark.sweep("jang-2")
 @pytest.mark.parametrize("weight", [FULL, LIGHT])
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 def test_each_pair_is_met_once(model: str, weight: int) -> None:
