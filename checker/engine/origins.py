@@ -1,13 +1,14 @@
 """A digest of a kernel's sources, which shows whether its cached native code is current.
 
 The digest covers the text of the function and of all kernels that it calls, the constants that they use, the fields of
-their tuple arguments, and `compiler.py`.
+their tuple arguments, and `compiler.py`. It leaves out docstrings, comments and blank lines.
 """
 
 from __future__ import annotations
 
 import hashlib
 import marshal
+import re
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
@@ -20,6 +21,10 @@ from .native import HEAD, Choice, Kernel, Kinds
 
 _TOP_LEVEL = ("@", "def ", "class ", "async ")
 """Prefixes of a line that starts a top-level function or class."""
+
+_STRING = r"""'(?:''(?:[^'\\]+|\\.|'(?!''))*+''|(?:[^'\\]+|\\.)*+)'"""
+_COMMENT_OR_STRING = re.compile("(#[^\n]*|{}|{})".format(_STRING, _STRING.replace("'", '"')), re.DOTALL)
+"""A comment, or a string literal in single or triple quotes."""
 
 
 def name_of(kernel: Kernel, kinds: Kinds) -> str:
@@ -41,7 +46,31 @@ def described(kind: Any) -> Any:
 
 @cache
 def _of_compiler() -> bytes:
-    return f"{HEAD} ".encode() + Path(__file__).with_name("compiler.py").read_bytes().replace(b"\r\n", b"\n")
+    lines = Path(__file__).with_name("compiler.py").read_text("utf-8").splitlines()
+    return "\n".join([str(HEAD), *filter(None, strip_documentation(tuple(lines)))]).encode()
+
+
+@cache
+def strip_documentation(lines: tuple[str, ...]) -> list[str]:
+    """Return the lines of a Python file without comments, docstrings and trailing spaces. Line numbers are kept.
+
+    A docstring is any string that is a statement on lines of its own. This uses neither `ast` nor `tokenize`: their
+    results differ between Python versions, and they would slow down every start.
+    """
+    parts = _COMMENT_OR_STRING.split("\n".join(["", *lines, ""]))  # comments and strings are at the odd indices
+    depth = 0
+    for i in range(1, len(parts), 2):
+        before, token, after = parts[i - 1 : i + 2]
+        depth += sum(map(before.count, "([{")) - sum(map(before.count, ")]}"))
+        start = before.rstrip("rR").rstrip(" \t")
+        starts_statement = depth == 0 and start.endswith("\n") and not start.endswith("\\\n")
+        if token[0] == "#":
+            parts[i] = ""
+        elif starts_statement and (after.lstrip(" \t") or parts[i + 2])[0] in "\n#":
+            parts[i - 1 : i + 1] = start, "\n" * token.count("\n")
+        else:  # join the lines of the string, so that none of them looks blank or like a definition
+            parts[i] = token.replace("\n", "\0") + "\n" * token.count("\n")
+    return list(map(str.rstrip, "".join(parts).split("\n")[1:-1]))
 
 
 def _with_called(kernel: Kernel, classes: list[type]) -> set[Kernel]:
@@ -79,13 +108,13 @@ def _codes(code: CodeType) -> Iterator[CodeType]:
 def _own_text(kernel: Kernel) -> bytes:
     """The source from a function to the next top-level definition, and the values of the globals that it uses."""
     code = kernel.function.__code__
-    lines = kernel.source[code.co_firstlineno - 1 :]
+    lines = strip_documentation(tuple(kernel.source))[code.co_firstlineno - 1 :]
     first = next((i for i, line in enumerate(lines) if line.lstrip().startswith("def ")), None)
     if first is None:  # it was typed in, or made by a program
         text = marshal.dumps(code)
     else:
         end = next((i for i in range(first + 1, len(lines)) if lines[i].startswith(_TOP_LEVEL)), len(lines))
-        text = "\n".join(lines[:end]).rstrip().encode()
+        text = "\n".join(filter(None, lines[:end])).encode()
     named = [f"{name} = {_value(value)}" for name, value in _named(kernel)]
     return "\n".join([kernel.name, str(kernel.inlined), *named, ""]).encode() + text
 

@@ -6,6 +6,7 @@ import ast
 import inspect
 import os
 import pkgutil
+import runpy
 import subprocess
 import sys
 from importlib import import_module
@@ -16,7 +17,7 @@ import pytest
 
 from precede import checker
 from precede.checker.building.__main__ import AGAIN
-from precede.checker.engine import compiled, native, origins, packaged
+from precede.checker.engine import compiled, compiler, native, origins, packaged
 from precede.checker.engine.ahead import arguments_of
 
 FILES = sorted(Path(checker.__file__).parent.rglob(packaged.FILE))
@@ -106,6 +107,60 @@ def test_a_change_concerns_a_kernel_and_those_that_call_it_only(monkeypatch: pyt
     assert names() == before
     monkeypatch.setattr(other, "source", [line.replace("values[0]", "values[1]") for line in other.source])
     assert [new != old for new, old in zip(names(), before, strict=True)] == [False, False, True]
+
+
+DOCUMENTED = '''"""A module."""
+# A comment's "quote" (
+def scaled(values):  # another
+    r"""A docstring with a ' and a (.
+
+class is a word at the start of this line.
+"""  # and a comment
+
+    # On a line of its own.
+    return values[0] * 2
+
+SIZE = 3
+"""Documents SIZE."""
+'''
+
+
+def digest_of(source: str, folder: Path) -> str:
+    file = folder / f"{len(list(folder.iterdir()))}.py"
+    file.write_text(source)
+    return origins.name_of(compiled.kernel(runpy.run_path(str(file))["scaled"]), ())
+
+
+def test_docstrings_and_comments_do_not_change_a_digest(tmp_path: Path) -> None:
+    documented = digest_of(DOCUMENTED, tmp_path)
+    assert documented == digest_of("def scaled(values):\n    return values[0] * 2\nSIZE = 3\n", tmp_path)
+    assert documented != digest_of(DOCUMENTED.replace("* 2", "* 3"), tmp_path)
+
+
+def test_only_the_code_of_the_compiler_is_in_a_digest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    source, original = Path(compiler.__file__).read_text(), origins._of_compiler()
+    monkeypatch.setattr(origins, "__file__", str(tmp_path / "origins.py"))
+    reworded = source.replace('\n    """', '\n    # New.\n    """New. ').replace('\n"""', '\n"""New. ')
+    for text, is_equal in ((reworded, True), (source.replace('"internal"', '"private"'), False)):
+        assert text != source
+        (tmp_path / Path(compiler.__file__).name).write_text(text)
+        assert (origins._of_compiler.__wrapped__() == original) == is_equal
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        'x = "# a"',
+        "x = '\\'# a'",
+        'x = (\n    """a"""\n)',
+        'x = \\\n    """a"""',
+        'x = """\n\n# a\n"""',
+        'x = 1\n"""a""".join(y)',
+        'x = 1\nf"{a()}"',
+    ],
+)
+def test_strings_that_are_code_stay_in_a_digest(source: str) -> None:
+    assert "a" in "".join(origins.strip_documentation(tuple(source.split("\n"))))
 
 
 def test_kernels_of_the_package_that_are_damaged_are_left_out(tmp_path: Path) -> None:
