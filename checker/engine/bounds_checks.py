@@ -12,7 +12,7 @@ from types import FunctionType
 from typing import Any
 
 import numba
-from numba.extending import overload
+from numba.extending import overload, register_jitable
 
 from ..clock import pause_time_limit
 from .native import Choice, Kernel, flat, prefetch, taken_apart
@@ -38,24 +38,32 @@ def _skip_prefetch(values: Any, index: Any) -> None:
 
 
 @cache
-def _jit(callee: Kernel | Callable[..., Any]) -> Any:
-    """Return the Numba dispatcher of a kernel or helper, in which other kernels are replaced by their dispatchers."""
-    function: Any = callee.function if isinstance(callee, Kernel) else callee
+def _jit(kernel: Kernel) -> Any:
+    """Return the Numba dispatcher through which Python calls a kernel."""
+    return numba.njit(**OPTIONS)(_rebind(kernel.function))
+
+
+@cache
+def _callee(value: Any) -> Any:
+    """Return a kernel or helper as other kernels call it. It has no wrapper for Python, which is slow to compile."""
+    return register_jitable(**OPTIONS)(_rebind(value.function if isinstance(value, Kernel) else value))
+
+
+def _rebind(function: Any) -> FunctionType:
+    """Copy a function, replacing the kernels and helpers among its globals by functions that Numba can call."""
     namespace = {"__name__": function.__module__}
-    copy = FunctionType(function.__code__, namespace, function.__name__, function.__defaults__, function.__closure__)
-    dispatcher = numba.njit(**OPTIONS)(copy)
     for name in set(function.__code__.co_names) & set(function.__globals__):
         value = function.__globals__[name]
-        if value is callee:
-            value = dispatcher
-        elif value is prefetch:
-            value = _jit(_skip_prefetch)
+        if isinstance(value, Kernel) and value.function is function:
+            continue  # an attribute with the kernel's name: kernels are not recursive
+        if value is prefetch:
+            value = _callee(_skip_prefetch)
         elif isinstance(value, Kernel) or value is flat:
-            value = _jit(value)
+            value = _callee(value)
         elif isinstance(value, Choice):
             value = _overload_choice(value)
         namespace[name] = value
-    return dispatcher
+    return FunctionType(function.__code__, namespace, function.__name__, function.__defaults__, function.__closure__)
 
 
 @cache
@@ -67,7 +75,7 @@ def _overload_choice(choice: Choice) -> Callable[..., Any]:
 
     @overload(stub, strict=False)
     def resolve(first: Any, *others: Any) -> Callable[..., Any]:
-        target = _jit(choice.functions[first.instance_class])
+        target = _callee(choice.functions[first.instance_class])
         return lambda first, *others: target(first, *others)
 
     return stub
