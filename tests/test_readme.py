@@ -147,7 +147,7 @@ def test_files_and_links_lead_somewhere(page: str) -> None:
 
 
 def test_the_readme_names_the_two_commands() -> None:
-    for command in ("-e . && .venv/bin/precede demo", "-e '.[test]' && .venv/bin/pytest"):
+    for command in ("-e . && .venv/bin/precede demo", "-c .ci/constraints.txt -e '.[test]' && .venv/bin/pytest"):
         assert f"\npython3 -m venv .venv && .venv/bin/pip install {command}\n" in PAGES["README.md"]
 
 

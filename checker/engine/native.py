@@ -229,9 +229,7 @@ def _engine() -> Any:
     example = np.zeros((2, 3))
     address, dimensions, lengths = (ctypes.c_int64 * 3).from_address(id(example) + HEAD)
     if address != example.ctypes.data or dimensions != 2 or tuple((ctypes.c_int64 * 2).from_address(lengths)) != (2, 3):
-        raise EnvironmentProblem(
-            "this NumPy does not keep arrays as the kernels expect: use CPython and NumPy 1.26 to 2"
-        )
+        raise EnvironmentProblem("this NumPy does not keep arrays as the kernels expect: use CPython and NumPy 2")
     return llvm.create_mcjit_compiler(llvm.parse_assembly(""), target_machine())
 
 

@@ -1,0 +1,112 @@
+"""precede works with the lowest versions that pyproject.toml allows, and with the newest on the newest Python."""
+
+import os
+import shutil
+import subprocess
+import sys
+import tomllib
+import venv
+from pathlib import Path
+
+import pytest
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+
+from precede.checker.building.occasions import lines_of_log
+
+ROOT = Path(__file__).parent.parent
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+
+COMMANDS = {
+    "check ks --sends 2": 0,
+    "check rst --reading RST-1b --engine states": 12,
+    "prove bss": 0,
+    "prove C-KS-T3 C-KS-FP --condition-limit 120": 0,  # Z3 4.13 leaves both open
+    "study simulate ks --processes 4 --measured 50 --engine kernel": 0,
+    "audit log": 12,
+    "explore rst --sends 2 --out tables": 0,
+}
+"""Commands with their exit codes."""
+
+COMPILE = """
+import numpy
+from precede.checker.engine.compiled import flat, kernel, prefetch
+def last(values):
+    prefetch(values, 0)
+    return flat(values)[-1]
+print(kernel(last)(numpy.arange(6).reshape(2, 3)))
+"""
+"""Uses the compiler, which the packaged kernels do not need."""
+
+DIGESTS = """
+from pathlib import Path
+from precede import checker
+from precede.checker.engine import ahead, native, origins, packaged
+for file in sorted(Path(checker.__file__).parent.rglob(packaged.FILE)):
+    for listed in packaged.packaged(file.parent).values():
+        if found := ahead._current(listed.kernel, listed.kinds):
+            print(origins.name_of(found[0], native.taken_apart(found[1])[0]))
+"""
+
+
+def requirements(lines):
+    """Parse the requirements that apply to this Python."""
+    return [each for each in map(Requirement, lines) if each.marker is None or each.marker.evaluate()]
+
+
+def output(*command, cwd, code=0):
+    environment = os.environ | {"NUMBA_CACHE_DIR": str(cwd / "kernels"), "PYTHONDONTWRITEBYTECODE": ""}
+    ended = subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True)
+    assert ended.returncode == code, f"{command}: {ended.stdout}{ended.stderr}"
+    return ended.stdout
+
+
+def install_and_use(folder, pins=()):
+    """Install a copy of the sources into `folder`/environment, and use each large dependency once."""
+    for name in ("checker", "models", "proofs", "tla"):
+        shutil.copytree(ROOT / name, folder / "source" / name, ignore=shutil.ignore_patterns("__pycache__"))
+    for name in ("pyproject.toml", "README.md", "LICENSE"):
+        shutil.copy(ROOT / name, folder / "source")
+    digests = output(sys.executable, "-c", DIGESTS, cwd=folder)
+    python = folder / "environment/bin/python"
+    output(python, "-m", "pip", "install", "--no-compile", "./source", *pins, cwd=folder)
+    print(output(python, "--version", cwd=folder), output(python, "-m", "pip", "freeze", cwd=folder))
+    assert output(python, "-c", COMPILE, cwd=folder) == "5\n"
+    assert output(python, "-c", DIGESTS, cwd=folder) == digests != ""
+    (folder / "log").write_text("".join(lines_of_log()))
+    for command, code in COMMANDS.items():
+        output(python, "-m", "precede", *command.split(), cwd=folder, code=code)
+    for engine in ("auto", "spark"):
+        query = ("query", "tables", "SELECT count(*) AS n FROM states", "--engine", engine)
+        assert "484" in output(python, "-m", "precede", *query, cwd=folder).split()
+
+
+@pytest.mark.sweep
+@pytest.mark.skipif(sys.version_info >= (3, 12), reason="the lowest versions have wheels for the lowest Python only")
+def test_the_lowest_versions_work(tmp_path):
+    venv.create(tmp_path / "environment", with_pip=True)
+    floors = [
+        f"{each.name}=={bound.version}"
+        for each in requirements(PROJECT["dependencies"])
+        for bound in each.specifier
+        if bound.operator in (">=", "==")
+    ]
+    assert len(floors) == len(requirements(PROJECT["dependencies"]))
+    install_and_use(tmp_path, floors)
+
+
+@pytest.mark.sweep
+@pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs the newest Python")
+def test_the_newest_versions_work_on_the_newest_python(tmp_path):
+    channel = ("--override-channels", "--channel", "conda-forge")
+    output(
+        "micromamba", "create", "--yes", "--prefix", tmp_path / "environment", *channel, "python", "pip", cwd=tmp_path
+    )
+    install_and_use(tmp_path)
+
+
+def test_the_lock_file_pins_an_allowed_version_of_every_dependency():
+    lines = [line for line in (ROOT / ".ci/constraints.txt").read_text().splitlines() if not line.startswith("#")]
+    pinned = {canonicalize_name(each.name): next(iter(each.specifier)).version for each in requirements(lines)}
+    for each in requirements(PROJECT["dependencies"] + PROJECT["optional-dependencies"]["test"]):
+        assert pinned[canonicalize_name(each.name)] in each.specifier, each
