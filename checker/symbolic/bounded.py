@@ -1,7 +1,7 @@
-"""What Z3 finds about runs of a bounded number of steps (`precede.proofs.bounded`), as our schedules and traces.
+"""Bounded model checking with Z3: search all runs of at most K steps for a violation, and report the result.
 
-The run that Z3 finds is executed by `checker.run`, step by step, and judged again: the formulas and the model have to
-agree.
+The formulas come from `precede.proofs.bounded`. Each counterexample of Z3 is replayed on the Python model and checked
+again, so a disagreement between the formulas and the model raises an error.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ DESTS = ("unicast", "multicast", "broadcast")
 
 @dataclass(frozen=True)
 class BoundedResult:
-    """What was found of each property within `steps` steps, with a witness for each violated one."""
+    """The finding for each property within `steps` steps, with a counterexample for each violated one."""
 
     calls: ModelCalls
     bounds: Bounds
@@ -42,13 +42,13 @@ class BoundedResult:
     seconds: float
 
     def verdict_on(self, finding: Finding) -> str:
-        """violated, holds or incomplete: where the search was stopped, or there was nothing to judge."""
+        """Return violated, holds or incomplete (the search was stopped, or the property holds vacuously)."""
         if finding.is_violated:
             return "violated"
         return "holds" if finding.steps >= self.steps and not self.nothing_judged(finding) else "incomplete"
 
     def nothing_judged(self, finding: Finding) -> str | None:
-        """Why a property says nothing of these runs; None where it says something, or the search was stopped."""
+        """Explain why a property holds only vacuously; None if it does not, or if the search was stopped."""
         needed = NEEDS[finding.name]
         if finding.is_violated or finding.steps < self.steps or needed in finding.happens:
             return None
@@ -56,7 +56,7 @@ class BoundedResult:
 
     @property
     def verdict(self) -> str:
-        """A violation beats incomplete."""
+        """The overall verdict: violated takes precedence over incomplete, and incomplete over holds."""
         verdicts = {self.verdict_on(finding) for finding in self.findings}
         return next(v for v in ("violated", "incomplete", "holds") if v in verdicts)
 
@@ -67,7 +67,7 @@ class BoundedResult:
 
     @property
     def exit_code(self) -> int:
-        """As that of `precede check`."""
+        """The exit code, with the same meaning as for `precede check`."""
         if self.verdict == "violated":
             return VIOLATED if self.witnesses.keys() - {"Delivery"} else STUCK
         return HOLDS if self.verdict == "holds" else INCOMPLETE
@@ -78,7 +78,7 @@ class BoundedResult:
         return min(self.witnesses, key=lambda name: len(self.witnesses[name].schedule), default=None)
 
     def as_json(self) -> dict[str, Any]:
-        """The versioned JSON object of `--json`."""
+        """Return the versioned JSON object that `--json` prints."""
         properties = {
             found.name: {
                 "verdict": self.verdict_on(found),
@@ -106,7 +106,7 @@ class BoundedResult:
 
 
 def algorithm_of(calls: ModelCalls) -> Algorithm:
-    """The formulas of a model. Raises UsageError where there are none for it, or for a reading or parameter of it."""
+    """Return the SMT encoding of a model. Raises UsageError if the model, a reading or a parameter has none."""
     from precede.proofs.bounded import ALGORITHMS
 
     loaded = calls.loaded
@@ -119,7 +119,7 @@ def algorithm_of(calls: ModelCalls) -> Algorithm:
 
 
 def judged(properties: Iterable[object], algorithm: Algorithm) -> tuple[str, ...]:
-    """The properties by name. Raises UsageError for one that is not written as a formula."""
+    """Return the names of the properties. Raises UsageError for one that has no SMT encoding."""
     from precede.proofs.bounded import PROPERTIES
 
     names = []
@@ -137,9 +137,9 @@ def judged(properties: Iterable[object], algorithm: Algorithm) -> tuple[str, ...
 
 
 def witness_of(calls: ModelCalls, bounds: Bounds, finding: Finding) -> Witness:
-    """The run that was found, as a schedule, and what is wrong at its end.
+    """Replay Z3's run on the Python model, and return its schedule with an explanation of the violation.
 
-    Raises AssertionError where the model cannot take it or nothing is wrong: then the formulas are not the model.
+    Raises AssertionError if the run is impossible or violates nothing: the encoding then disagrees with the model.
     """
     if finding.run is None:
         raise ValueError(f"{finding.name} is not violated")
@@ -158,12 +158,12 @@ def witness_of(calls: ModelCalls, bounds: Bounds, finding: Finding) -> Witness:
 
 
 def trace_of(calls: ModelCalls, bounds: Bounds, property: str, witness: Witness) -> Trace:
-    """The counterexample, recorded."""
+    """Record the counterexample as a trace."""
     return record(calls, bounds, witness.schedule, property=property, witness=witness, source="precede bounded")
 
 
 def executed(calls: ModelCalls, bounds: Bounds, found: Sequence[FoundStep]) -> tuple[Schedule, Run]:
-    """The steps as events of ours, and the run that they are."""
+    """Execute Z3's steps on the Python model; return them as a schedule, with the resulting run."""
     run = Run(calls, bounds)
     transmitted: list[tuple[Transit, ...]] = []
     schedule = []

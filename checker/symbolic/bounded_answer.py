@@ -17,7 +17,7 @@ from .bounded_search import verdict_lines
 
 @dataclass(frozen=True)
 class BoundedAnswer:
-    """`precede check --engine z3` prints it, and `check(engine="z3")` returns it."""
+    """A printable result: `precede check --engine z3` prints it, and `check(engine="z3")` returns it."""
 
     result: BoundedResult
 

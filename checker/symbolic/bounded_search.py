@@ -48,7 +48,7 @@ def search_steps(
 
 
 def verdict_lines(result: BoundedResult) -> list[str | Text]:
-    """The model, the verdict with its bound, and a table of the properties."""
+    """Format the model's name, the verdict with its bound, and a table of the properties."""
     loaded = result.calls.loaded
     readings = " ".join(f"{id}{letter}" for id, letter in loaded.readings.items())
     rows = [["property", "verdict", "shortest counterexample", "no violation up to", "seconds"]]
@@ -67,7 +67,7 @@ def verdict_lines(result: BoundedResult) -> list[str | Text]:
 
 
 def sentence(result: BoundedResult) -> str:
-    """The verdict in one sentence, with its bound."""
+    """Format the verdict and its bound as one sentence."""
     runs = f"runs of at most {result.steps} steps of {assumptions(result.bounds)}"
     if result.verdict == "violated":
         early = f"; the search ended early: {result.stopped}" if result.stopped else ""

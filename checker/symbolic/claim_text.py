@@ -1,4 +1,4 @@
-"""A proof written by hand, for a reader: what it states, what Z3 is asked, and where the formulas stand."""
+"""Describes the hand-written proof of a paper's claim: its statement, verification conditions and source locations."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from precede.proofs.steps import ALL_STEPS
 
 
 def walk(claim: Claim, with_formulas: bool = False) -> Iterator[str]:
-    """Lines that lead from the statement of a claim to its conditions and its invariant, each with its function."""
+    """Yield lines with a claim's statement, conditions and invariant, and the function that defines each."""
     home = next(file for file in FILES if any(claim is one for one in file.CLAIMS))
     yield f"{claim.id} states: {claim.statement}"
     if claim.formula:

@@ -1,7 +1,11 @@
-"""Theorem 2 of Kshemkalyani and Singhal fact by fact (KS-33), over every state and every copy reachable at a bound.
+"""Checks that a model's control information is minimal, in every state and copy that is reachable within a bound.
 
-For each past the smallest set of facts that is enough is found by optimisation (`precede.proofs.minimal_facts`), which
-knows nothing of the model and nothing of the definition of what is required; then it is compared with both.
+This tests Theorem 2 of Kshemkalyani and Singhal (claim KS-33) fact by fact. A *fact* ((k, t), d) says that message t of
+k must still reach d; a *holder* is a process state or a copy (a message to one destination).
+
+Each holder's causal past becomes a run of its own, a `Cut`. `precede.proofs.minimal_facts` finds the smallest
+sufficient set of facts for it by optimisation, without knowing the model or the definition of the required facts. That
+set is then compared with both.
 """
 
 from __future__ import annotations
@@ -41,7 +45,7 @@ class Recorder:
     def __init__(self, calls: ModelCalls) -> None:
         self.calls = calls
         self.found: dict[Held, None] = {}
-        """In the order in which they are reached."""
+        """The recorded states and copies, in the order in which they are reached."""
         self.disordered = 0
         state, packet = frozenset({"process", "state", "past"}), frozenset({"packet", "past"})
         self.properties = (
@@ -75,9 +79,9 @@ def minimal(
     on_progress: Callable[[Progress], None] = lambda progress: None,
     on_text: Callable[[str], None] = lambda text: None,
 ) -> Minimal:
-    """Look at every state and copy of all runs within the bounds, or at those of `sample` pasts selected by `seed`.
+    """Check every state and copy of all runs within the bounds, or those of `sample` pasts selected by `seed`.
 
-    Raises UsageError where the model says nothing of facts, or they are not about the order that is looked at here.
+    Raises UsageError if the model does not declare its facts, is not direct, or has a semantic order.
     """
     require_facts(calls)
     started = time.monotonic()
@@ -108,7 +112,7 @@ def minimal(
 
 
 def require_facts(calls: ModelCalls) -> None:
-    """Raises UsageError where facts of the model cannot be looked at."""
+    """Raise UsageError unless the model declares its facts, is direct, and uses causal order."""
     loaded = calls.loaded
     if not calls.has_facts():
         raise UsageError(f"{loaded.name} does not say what its control information asserts (state_facts, packet_facts)")
@@ -118,8 +122,8 @@ def require_facts(calls: ModelCalls) -> None:
 
 
 def by_past(found: Iterable[Held]) -> dict[Any, list[tuple[Held, Names]]]:
-    """Those with the same past, but for the names of the processes, together, with the names that make it the same; the
-    smallest past first."""
+    """Group the holders whose pasts are equal up to a permutation of the processes, each with its permutation. The
+    smallest past comes first."""
     groups: dict[Any, list[tuple[Held, Names]]] = {}
     for held in found:
         past, names = up_to_names(held.cut)
@@ -130,7 +134,7 @@ def by_past(found: Iterable[Held]) -> dict[Any, list[tuple[Held, Names]]]:
 def _look_at_all(
     found: Minimal, groups: Sequence[list[tuple[Held, Names]]], deadline: float | None, on_text: Callable[[str], None]
 ) -> None:
-    """Look at one past after the other, and say what was left open and why."""
+    """Check the pasts one after the other, and record in the result why any stayed undecided."""
     from precede.proofs.answering import TimeIsUp, Undecided, signals_between_questions
 
     undecided: list[str] = []
@@ -153,7 +157,7 @@ def _look_at_all(
 
 
 def _look(found: Minimal, group: list[tuple[Held, Names]], deadline: float | None) -> None:
-    """Find the smallest set of one past, and compare those of the model with it. Raises Undecided."""
+    """Find the smallest set of facts for one past, and compare the model's sets with it. Raises Undecided."""
     from precede.proofs.answering import Undecided
     from precede.proofs.minimal_facts import Holder
 
@@ -176,13 +180,13 @@ def _look(found: Minimal, group: list[tuple[Held, Names]], deadline: float | Non
         for what, some in ((MISSING, expected - held.facts), (REDUNDANT, held.facts - expected)):
             found.wrong_holders[what] += bool(some)
             if some and what not in found.wrong:
-                with suppress(Undecided):  # it is wrong all the same: another one may be shown
+                with suppress(Undecided):  # still counted; another example may be shown
                     found.wrong[what] = _wrong(found, held, what, min(some), deadline)
 
 
 def _wrong(found: Minimal, held: Held, what: str, fact: Fact, deadline: float | None) -> Wrong:
-    """Asked of Z3 once more, of the model's own facts: without the missing one it goes wrong, without the redundant one
-    no more than before."""
+    """Confirm with Z3, on the model's own facts, that causal order fails without the missing fact, or still holds
+    without the redundant one."""
     from precede.proofs.minimal_facts import Holder
 
     holder, own = Holder(held.cut, found.more, deadline), held.facts & frozenset(held.cut.possible)

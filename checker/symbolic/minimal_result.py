@@ -27,36 +27,36 @@ Facts = frozenset[Fact]
 MISSING, REDUNDANT = "missing", "redundant"
 KINDS = ("states", "copies")
 INTERRUPT = Stopped("an interrupt", StopReason.INTERRUPT)
-"""What `Minimal.stopped` is after Ctrl-C."""
+"""The value of `MinimalityResult.stopped` after Ctrl-C."""
 
 
 @dataclass(frozen=True)
 class Held:
-    """The facts of a state or copy: what the model has, with the past as a run of its own."""
+    """The facts that the model stores in one state or copy, with its causal past as a run of its own."""
 
     cut: Cut
     facts: Facts
 
     @property
     def kind(self) -> str:
-        """states | copies."""
+        """Either "states" or "copies"."""
         return "states" if self.cut.copy is None else "copies"
 
 
 @dataclass(frozen=True)
 class Wrong:
-    """A fact that the model has in vain, or lacks: then `continuation` ends against causal order for want of it. It is
-    empty where the fact is redundant."""
+    """A fact that is redundant or missing. For a missing fact, `continuation` is a run that violates causal order
+    without it; for a redundant one it is empty."""
 
     held: Held
     what: str
-    """missing | redundant."""
+    """Either "missing" or "redundant"."""
     fact: Fact
     continuation: tuple[Move, ...] = ()
 
     @property
     def explanation(self) -> str:
-        """One sentence."""
+        """A description in one sentence."""
         message, d = self.fact
         fact = f"that {name(message)} must still reach {d}"
         if self.what == REDUNDANT:
@@ -68,32 +68,32 @@ class Wrong:
 
 @dataclass
 class Minimal:
-    """What was found. Counts are of distinct states or copies with their pasts, by kind where there is a dict."""
+    """The result of `precede minimal`. It counts distinct states or copies with their pasts, in Counters by kind."""
 
     calls: ModelCalls
     bounds: Bounds
     more: int
-    """Sends of a continuation, at most."""
+    """The maximum number of sends in a continuation of a past."""
     held: Counter[str] = field(default_factory=Counter)
     disordered: int = 0
-    """States and copies whose past is itself against causal order: left out."""
+    """The number of states and copies that were skipped because their past already violates causal order."""
     decided: Counter[str] = field(default_factory=Counter)
     pasts: int = 0
-    """Distinct pasts up to the names of the processes."""
+    """The number of distinct pasts, up to permutations of the processes."""
     pasts_decided: int = 0
     needed: Counter[str] = field(default_factory=Counter)
-    """Facts of the smallest sets: each has a continuation that goes wrong without it."""
+    """The number of facts in the smallest sets. Without any one of them, some continuation violates causal order."""
     indistinguishable: Counter[str] = field(default_factory=Counter)
-    """Those of them without which no algorithm at all does what is right."""
+    """The number of needed facts without which no algorithm at all can be correct."""
     lengths: Counter[int] = field(default_factory=Counter)
-    """Steps of the shortest continuations."""
+    """A histogram of the lengths of the shortest violating continuations."""
     sizes: Counter[int] = field(default_factory=Counter)
-    """Facts of the smallest sets, by how many states and copies."""
+    """A histogram of the sizes of the smallest sets, over all states and copies."""
     not_unique: int = 0
     not_required: int = 0
-    """Smallest sets that are not what the Propagation Constraints require."""
+    """The number of smallest sets that differ from the set that the Propagation Constraints require."""
     wrong: dict[str, Wrong] = field(default_factory=dict)
-    """missing, redundant -> the one with the smallest past."""
+    """For "missing" and for "redundant", the example with the smallest past."""
     wrong_holders: Counter[str] = field(default_factory=Counter)
     questions: int = 0
     stopped: str | None = None
@@ -102,15 +102,15 @@ class Minimal:
 
     @property
     def verdict(self) -> str:
-        """violated: the model has other facts than the smallest set, or the theorem is false; else holds, or
-        incomplete."""
+        """`violated` if the model's facts differ from the smallest set or the theorem is false; else `holds` or
+        `incomplete`."""
         if any(self.wrong_holders.values()) or self.not_unique or self.not_required:
             return "violated"
         return "incomplete" if self.stopped else "holds"
 
     @property
     def exit_code(self) -> int:
-        """As that of `precede check`."""
+        """The exit code, with the same meaning as for `precede check`."""
         return {"violated": VIOLATED, "incomplete": INCOMPLETE, "holds": HOLDS}[self.verdict]
 
     def lines(self) -> Iterator[str | Text]:
@@ -154,7 +154,7 @@ class Minimal:
         yield f"{self.seconds:.1f} s"
 
     def as_json(self) -> dict[str, Any]:
-        """The versioned JSON object of `--json`."""
+        """Return the versioned JSON object that `--json` prints."""
         return MINIMAL.document(
             model=self.calls.loaded.name,
             readings=self.calls.loaded.readings,
@@ -183,5 +183,5 @@ class Minimal:
 
 
 def counted(counts: Counter[int]) -> dict[str, int]:
-    """Counts by number, for JSON."""
+    """Convert a histogram to a JSON object with sorted keys."""
     return {str(number): counts[number] for number in sorted(counts)}

@@ -15,11 +15,11 @@ from ..event_text import name
 from ..history import Past
 
 Names = tuple[int, ...]
-"""New names of processes 1 to n."""
+"""The new numbers of the processes 1 to n."""
 
 
 def cut_of(processes: int, at: int, past: Past) -> Cut:
-    """The past of a state of process `at` as a run of its own."""
+    """Convert the past of a state of process `at` to a run of its own."""
     sends = (
         (s.id, Sending(s.message.dests, frozenset(b.id for b in s.past.sent), s.past.delivered)) for s in past.sent
     )
@@ -27,7 +27,7 @@ def cut_of(processes: int, at: int, past: Past) -> Cut:
 
 
 def cut_of_copy(processes: int, packet: Packet, past: Past) -> Cut:
-    """The past of a copy, with its send; `past` is the one before it."""
+    """Convert the past of a copy, including its send, to a run; `past` is the past before the send."""
     sender = packet.message.sender
     number = 1 + max((s.message.number for s in past.sent if s.message.sender == sender), default=0)
     message = packet.message._replace(number=number)
@@ -35,7 +35,7 @@ def cut_of_copy(processes: int, packet: Packet, past: Past) -> Cut:
 
 
 def is_ordered(cut: Cut) -> bool:
-    """Whether the deliveries of a past can be made in causal order."""
+    """Return whether the deliveries of a past can be made in causal order."""
     return all(
         (before, d) in cut.delivered
         for message, d in cut.delivered
@@ -45,7 +45,7 @@ def is_ordered(cut: Cut) -> bool:
 
 
 def up_to_names(cut: Cut) -> tuple[Any, Names]:
-    """A value that is the same for pasts that differ by the names of processes alone, and the names that give it."""
+    """Return a key that is equal for pasts that differ only by a permutation, and the permutation that gives it."""
     return min((_renamed(cut, names), names) for names in permutations(cut.everyone))
 
 
@@ -63,13 +63,13 @@ def _renamed(cut: Cut, names: Names) -> Any:
 
 
 def renamed(fact: Fact, names: Names) -> Fact:
-    """The fact, or the copy, under other names."""
+    """Apply a permutation of the processes to a fact or a copy."""
     (sender, number), d = fact
     return (names[sender - 1], number), names[d - 1]
 
 
 def holder_text(cut: Cut) -> str:
-    """The state or copy, with its past."""
+    """Describe the state or copy, with its past."""
     sent = []
     for message, sending in sorted(cut.sent.items()):
         at = [str(d) for d in sorted(sending.dests) if (message, d) in cut.delivered]
@@ -82,7 +82,7 @@ def holder_text(cut: Cut) -> str:
 
 
 def moves_text(cut: Cut, moves: Iterable[Move]) -> str:
-    """A continuation in words."""
+    """Describe a continuation in words."""
     count = Counter(message[0] for message in cut.sent)
     words = []
     for move in moves:

@@ -1,7 +1,7 @@
-"""The runs that refute claims of the papers, as traces: `precede.proofs` names a run for each, and the model takes it.
+"""Builds the traces that refute claims of the papers, by executing each refuting run on the Python model.
 
-Where Z3's model of the refutation is itself a run of the algorithm, that run is taken; else the shortest counterexample
-that `precede check` finds with the arguments of the refutation.
+If Z3's model of a refutation in `precede.proofs` is itself a run of the algorithm, that run is used. Otherwise the
+trace is the shortest counterexample that `precede check` finds with the arguments of the refutation.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ if TYPE_CHECKING:
     from ..question import Question
 
 FROM_Z3 = "precede prove"
-"""The source of a trace that is Z3's model."""
+"""The `source` of a trace that is built from Z3's model."""
 
 
 def committed(id: str) -> Path | None:
-    """The trace that comes with the proofs for this claim; None if there is none."""
+    """Return the trace file that ships with the proofs for this claim, or None."""
     import precede.proofs
 
     file = Path(precede.proofs.__file__).parent / "refutations" / f"{id}.json"
@@ -39,8 +39,8 @@ def committed(id: str) -> Path | None:
 
 
 def trace_of(claim: Claim, question: Question) -> Trace:
-    """The run that refutes a claim, for the question that the `check` of its refutation asks. Raises AssertionError
-    where the model does not do what refutes it."""
+    """Return the run that refutes a claim; `problem` is the one that the refutation's `check` describes. Raises
+    AssertionError if the run does not violate the claim on the Python model."""
     from precede.proofs.refuting_runs import refuting_run
 
     assert claim.refutation is not None
@@ -52,7 +52,7 @@ def trace_of(claim: Claim, question: Question) -> Trace:
 
 
 def checked(question: Question) -> Trace:
-    """The shortest counterexample."""
+    """Return the shortest counterexample that the model checker finds."""
     from ..answer import answer
 
     trace = answer(replace(question, search=BY_STATES)).trace
@@ -62,7 +62,7 @@ def checked(question: Question) -> Trace:
 
 
 def taken(question: Question, steps: tuple[Step, ...]) -> Trace:
-    """The run that is Z3's model, taken by the Python model."""
+    """Execute the run from Z3's model on the Python model, and record it."""
     from ..run.explanations import explained
 
     run, schedule = Run(question.calls, question.bounds), events(question, steps)
@@ -79,7 +79,7 @@ def taken(question: Question, steps: tuple[Step, ...]) -> Trace:
 
 
 def events(question: Question, steps: tuple[Step, ...]) -> Schedule:
-    """The steps as events of ours. An alternative of a semantic model is the number of the event depended on."""
+    """Convert Z3's steps to events. Under semantic order, an alternative is the number of the event depended on."""
     numbers: dict[str, tuple[int, int]] = {}
     schedule: list[Event] = []
     by_choice = question.calls.loaded.readings.get("GK-9") == "b"
@@ -96,8 +96,8 @@ def events(question: Question, steps: tuple[Step, ...]) -> Schedule:
 
 
 def is_violated(trace: Trace) -> bool:
-    """Whether the run, taken again, is the recorded one and ends with its violation, be it of a built-in property or of
-    a claim."""
+    """Return whether replaying the trace reproduces it and ends in its violation, of a built-in property or of a
+    claim."""
     answer = replay(trace)
     if not answer.same or trace.violation is None:
         return False
@@ -105,8 +105,8 @@ def is_violated(trace: Trace) -> bool:
 
 
 def claim_holds(trace: Trace) -> bool:
-    """Whether the claim that a trace names holds at its end: of all states, of all copies in transit, or of its last
-    step."""
+    """Return whether the claim that a trace names holds at its end: of all states, of all copies in transit, or of its
+    last step."""
     from ..calls import ModelCalls
     from ..scenario import parse_scenario
 
@@ -123,8 +123,8 @@ def claim_holds(trace: Trace) -> bool:
 
 
 def holds_at_end(claim: UserProperty, run: Run, before: dict[int, Local], last: StepTaken | None) -> bool:
-    """Whether a claim holds in the state that a run has reached: `before` are the processes before the last step,
-    `last` the step itself, None in the initial state."""
+    """Return whether a claim holds in the state that a run has reached. `before` has the processes before the last
+    step, and `last` is that step, or None in the initial state."""
 
     def judge(**values: object) -> bool:
         return claim.judge(**{name: value for name, value in values.items() if name in claim.needs})

@@ -1,4 +1,4 @@
-"""Verification conditions as SMT-LIB 2 files, so that another solver can check a proof."""
+"""Exports verification conditions as SMT-LIB 2 files, so that another solver can check a proof."""
 
 from __future__ import annotations
 

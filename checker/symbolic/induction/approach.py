@@ -1,4 +1,4 @@
-"""What a theory has to supply for the proof of one model. `theorem` takes the same steps with each."""
+"""The interface of a proof strategy: the operations that each theory supplies to `theorem.prove_model`."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ Lifted = TypeVar("Lifted", Algorithm, Protocol)
 
 
 class Approach(ABC, Generic[Lifted]):
-    """Samples, a search for an invariant, and a second check of that invariant without Z3.
+    """Samples runs, searches for an invariant, and checks that invariant again without Z3.
 
-    `notes` explain the special words of its facts, and `lemmas` are what it leaves to paper.
+    `notes` explain the special terms in its conjuncts, and `lemmas` are the arguments that are not mechanised.
     """
 
     def __init__(self, question: Question, lifted: Lifted, tick: Callable[[str], None]) -> None:
@@ -34,14 +34,14 @@ class Approach(ABC, Generic[Lifted]):
 
     @abstractmethod
     def samples(self) -> Samples:
-        """Take random runs. Raises Outside where the formulas differ from Python."""
+        """Sample random runs. Raises Unsupported if the formulas disagree with the Python model."""
 
     @abstractmethod
     def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
-        """The search among the hints, and the templates that are true of the samples."""
+        """Create the invariant search over the hints and the templates that hold in the samples."""
 
     def guesses(self, samples: Samples, skipped: Sequence[str] = ()) -> list[Guesses]:
-        """The usual templates for each part of the state and of a copy, but for those below the `skipped` paths."""
+        """Create a candidate generator for each slot of the state and of a copy, except under the `skipped` paths."""
         return [
             Guesses(slot, samples.worlds[holder], self.bounds.dests, self.tick)
             for holder, shape in ((STATE, self.lifted.state), (CONTROL, self.lifted.control))
@@ -50,17 +50,17 @@ class Approach(ABC, Generic[Lifted]):
         ]
 
     def fact_of(self, wanted: UserProperty) -> Fact:
-        """A property of the user as a formula. Raises Outside."""
+        """Translate a user's property into a conjunct. Raises Unsupported."""
         return stated.fact_of(wanted, self.loaded.model, self.lifted)
 
     def judged(self, facts: Sequence[Fact], sends: int) -> Iterator[bool]:
-        """For each global state with so many sends, whether the facts that are not local hold there."""
+        """Yield, for each global state reachable with `sends` sends, whether the non-local conjuncts hold."""
         yield from ()
 
     def is_local(self, fact: Fact) -> bool:
-        """Whether `check` can judge the fact, as a property of one state or one copy."""
+        """Return whether `check` can evaluate the conjunct as a property of one state or one copy."""
         return fact.holder != SYSTEM
 
     def worlds(self, **about: Any) -> Sequence[World]:
-        """The situations in which local facts must hold, for a `state` or a `copy` as `world_of` takes them."""
+        """Build the interpretations in which local conjuncts must hold, for the keyword `state` or `copy`."""
         return [world_of(self.lifted, self.bounds.processes, **about)]

@@ -1,4 +1,7 @@
-"""Which theories are tried for a model, and in which order."""
+"""Chooses the proof strategies to try for a model, in order, and defines the main ones.
+
+A strategy pairs a theory with its sampling and its invariant search. A direct model has no buffers, relays or signals.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,7 @@ from .weak_stated import WithWeakPasts
 def approaches(
     question: Question, hints: Sequence[UserProperty], tick: Callable[[str], None]
 ) -> Iterator[Approach[Any] | Outside]:
-    """The approaches that fit the model, the most promising first; an Outside for one whose lifting fails.
+    """Yield the strategies that fit the model, best first; an Unsupported error for one whose translation fails.
 
     Raises UsageError for a channel that no theory covers.
     """
@@ -56,7 +59,7 @@ def approaches(
     if isinstance(lifted, Algorithm) and question.bounds.channel == "rendezvous":
         raise UsageError("a proof covers --channel rendezvous only for a model that says direct = False")
     if not is_weak and all(isinstance(p, str) and p != "Minimality" for p in (*question.properties, *hints)):
-        # These two describe states and pasts in their own terms, in which the user's properties are not written.
+        # These two strategies redefine states and pasts, so they cannot express the user's properties.
         if found := difference_facts.extended(question, lifted, tick):
             yield ByDifferences(*found, tick)
             if isinstance(lifted, Protocol):
@@ -80,49 +83,49 @@ def _lifted(question: Question) -> Algorithm | Protocol:
 
 
 class ByPasts(Approach[Algorithm]):
-    """For a direct model that keeps causal order."""
+    """The strategy for a direct model that guarantees causal order."""
 
     def samples(self) -> Samples:
-        """Take random runs."""
+        """Sample random runs."""
         return sample(self.loaded, self.lifted, self.bounds, self.tick)
 
     def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
-        """The search in the theory `clocks`."""
+        """Create the search in the base theory of causal pasts."""
         hints = [*hints, *news.facts(self.lifted.state, self.lifted.control, samples.worlds)]
         return Search(Conditions(self.lifted, self.bounds), self.guesses(samples), hints, self.tick, effort, deadline)
 
 
 class ByWeakPasts(Approach[Algorithm]):
-    """For a direct model that keeps a weaker order."""
+    """The strategy for a direct model that guarantees an order weaker than causal order."""
 
     def samples(self) -> Samples:
-        """Take random runs, which may violate causal order."""
+        """Sample random runs, which may violate causal order."""
         return sample_weak(self.loaded, self.lifted, self.bounds, self.tick)
 
     def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
-        """The search in the theory `weak_pasts`."""
+        """Create the search in the weak-order theory."""
         assert isinstance(samples, WeakSamples)
         self.weak = WeakSearch(self.question, self.lifted, samples, list(hints), self.tick, effort, deadline)
         self.notes, self.lemmas = self.weak.notes(), self.weak.lemmas()
         return self.weak
 
     def fact_of(self, wanted: UserProperty) -> Fact:
-        """A property of the user as a formula about weak pasts."""
+        """Translate a user's property into a conjunct of the weak-order theory."""
         return stated.fact_of(wanted, self.loaded.model, self.lifted, WithWeakPasts(self.loaded.model))
 
     def worlds(self, **about: Any) -> Sequence[World]:
-        """The situations under the plan that the search has chosen."""
+        """Build the interpretations under the proof plan that the search has chosen."""
         return list(self.weak.worlds(**about))
 
 
 class ByNetwork(Approach[Protocol]):
-    """For a model with signals, buffers or relays."""
+    """The strategy for a model with signals, buffers or relays."""
 
     explained: Sequence[str] = ()
-    """The paths of further fields for which no meaning is guessed."""
+    """The paths of further fields for which no candidates are generated."""
 
     def samples(self) -> Samples:
-        """Where runs show that a loop takes a second turn, the protocol gives way to one whose turns are steps."""
+        """Sample random runs. If a loop iterates twice, switch to an encoding with one step per iteration."""
         protocol = self.lifted
         if has_groups(protocol.state, protocol.control, *protocol.signals):
             what = "a set of processes is the key of an entry, and the model is not direct"
@@ -137,7 +140,7 @@ class ByNetwork(Approach[Protocol]):
         return self.samples()
 
     def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
-        """The search in the theory `network`."""
+        """Create the search in the network theory."""
         skipped = [path for path, shape in collections(self.lifted.state) if message_axis(shape) is not None]
         skipped += self.explained
         with signals_between_questions():
@@ -147,7 +150,7 @@ class ByNetwork(Approach[Protocol]):
         )
 
     def judged(self, facts: Sequence[Fact], sends: int) -> Iterator[bool]:
-        """The facts about the whole system are judged level by level."""
+        """Evaluate the global conjuncts in all reachable states, in breadth-first order."""
         formulas = [*basics(self.lifted).values(), *(fact.formula for fact in facts if not self.is_local(fact))]
         bounds = replace(self.bounds, sends=sends, sends_per_process=None)
         for level in every_state(ObservedInTurns(self.loaded, self.lifted, bounds), self.tick):
@@ -155,18 +158,18 @@ class ByNetwork(Approach[Protocol]):
 
 
 class ByDifferences(ByNetwork):
-    """For a model whose receivers rebuild values from differences. The question is about its `Rebuilding`."""
+    """The strategy for a model that transmits differences. Its problem is about the `DecodingModel` wrapper."""
 
     def __init__(self, question: Question, lifted: Protocol, samples: Samples, tick: Callable[[str], None]) -> None:
         super().__init__(question, lifted, tick)
         self._samples, self.notes, self.lemmas = samples, {"rebuilt": difference_facts.NOTE}, [difference_facts.LEMMA]
 
     def samples(self) -> Samples:
-        """The runs that have shown this approach to fit."""
+        """Return the samples that were taken to decide that this strategy applies."""
         return self._samples
 
     def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
-        """The search, with the templates about rebuilt values."""
+        """Create the search, with additional candidates about the decoded values."""
         model = self.loaded.model
         assert isinstance(model, Rebuilding)
         more, self.explained = difference_facts.facts_and_fields(model, self.lifted, samples.worlds[STATE])

@@ -1,4 +1,8 @@
-"""Simple statements about a copy, a process or a signal. Facts about the whole system are clauses of these."""
+"""Invariant templates of the network theory: atomic statements about a copy, a process or a signal.
+
+Candidates about the global state are short clauses over the atoms of one `Family`. The variables k, d, q and e are
+processes, and t and u are message numbers; k.t is message t of process k, and a copy is a message to one destination.
+"""
 
 from __future__ import annotations
 
@@ -22,20 +26,20 @@ e = f.variable("e", PROCESS)
 
 
 class Atom(NamedTuple):
-    """A formula, and the same in words with the variables in braces. Clauses of a lower `cost` are tried first."""
+    """A formula with its description, in which variables stand in braces. Cheaper clauses are tried first."""
 
     term: Term
     text: str
     cost: float = 1.0
 
     def about(self, names: dict[Term, Term]) -> Atom:
-        """The same statement about other variables."""
+        """Return the same statement about other variables."""
         letters = {x.data: name_of(names.get(x, x)) for x in (k, t, d, q, u, e)}
         return Atom(f.substitute(self.term, names), self.text.format_map(letters), self.cost)
 
 
 class Family(NamedTuple):
-    """Clauses of at most `size` of the atoms, about all values of the `bound` variables that fit the `context`."""
+    """A template: all clauses of at most `size` atoms, for all values of `bound` that satisfy the `context`."""
 
     bound: Sequence[Term]
     context: Atom
@@ -44,9 +48,9 @@ class Family(NamedTuple):
 
 
 class Relation(NamedTuple):
-    """A set or a queue by its owner and key, or a kind of signal by its two `ends` and its numbers.
+    """A set or queue as a predicate on owner and key, or a kind of signal as one on its two `ends` and its numbers.
 
-    `message` is the axis of the sender of a Message in the key.
+    `message` is the argument position of the sender of a Message in the key, if there is one.
     """
 
     symbol: Symbol
@@ -56,12 +60,12 @@ class Relation(NamedTuple):
     ahead: Symbol | None = None
 
     def at(self, args: Sequence[Term], hidden: Sequence[Term] = ()) -> Atom:
-        """That it has this key, for some values of the `hidden` variables."""
+        """Return the atom "the relation contains this key", with the `hidden` variables existentially quantified."""
         text = self.words(["_" if x in hidden else name_of(x) for x in args])
         return Atom(exists(hidden, self.symbol(*args)), text, 1 + 0.2 * bool(hidden))
 
     def instances(self) -> Iterator[tuple[list[Term], list[Term]]]:
-        """The keys that can be made of k, t and d, each with the variables that it leaves open."""
+        """Yield the keys that can be built from k, t and d, each with its wildcard variables."""
         takes = self.symbol.takes
         others = [f.variable(f"any{i}", sort) for i, sort in enumerate(takes)]
         options = [{PROCESS: [k, d], INT: [t, x], BOOL: [f.TRUE, f.FALSE, x]}[x.sort] for x in others]
@@ -74,12 +78,12 @@ class Relation(NamedTuple):
 
 
 def name_of(term: Term) -> str:
-    """A variable or a constant in the text of an atom."""
+    """Format a variable or a constant for the description of an atom."""
     return "process 1" if term is f.FIRST else f"{{{term.data}}}" if term.op == "var" else str(term.data)
 
 
 def relations(protocol: Protocol, skipped: Container[Symbol]) -> Iterator[Relation]:
-    """The flags, sets and queues of the state, and the kinds of signals."""
+    """Yield a relation for each flag, set and queue of the state, and for each kind of signal."""
     outermost = dict(collections(protocol.state))
     for slot in slots(protocol.state, STATE, STATE):
         if slot.symbol.sort == BOOL and slot.present is f.TRUE and slot.symbol not in skipped:
@@ -111,7 +115,7 @@ def _layout(shape: Shape, names: Sequence[str]) -> str:
 
 
 def _numbers(protocol: Protocol, skipped: Container[Symbol]) -> Iterator[Atom]:
-    """Comparisons of the counters and vectors of k and d, and of the single numbers on the copy."""
+    """Yield comparisons of the counters and vectors of k and d, and of the scalars on the copy."""
     for slot in (slot for slot in slots(protocol.state, STATE, STATE) if slot.symbol not in skipped):
         for p, other in ((k, d), (d, k)) if slot.symbol.takes in ((), (PROCESS,)) and slot.present is f.TRUE else ():
             at = [other] * len(slot.symbol.takes)
@@ -141,7 +145,7 @@ SENT = Atom(sent(k, t, d), "{k}.{t} was sent to {d}", 0.5)
 
 
 def families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
-    """The templates for a protocol. `occurs` says whether a formula over k, t and d is ever true in the samples."""
+    """Yield the templates for a protocol. `occurs` tests whether a formula over k, t and d holds in any sample."""
     protocol, skipped = conditions.protocol, conditions.originals
     own, orders, apart = [DELIVERED, *_numbers(protocol, skipped)], [], not_(eq(k, d))
     yield Family((k, t, d), SENT._replace(cost=0), [DELIVERED, HAS_ARRIVED, HAS_LEFT], 2)
@@ -178,7 +182,7 @@ def families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> I
 def _pairs(
     conditions: NetworkConditions, own: list[Atom], orders: list[tuple[Relation, list[Term], list[Term]]]
 ) -> Iterator[Family]:
-    """The templates about a copy together with another copy or process. `own` are the atoms about one copy."""
+    """Yield the templates that relate a copy to another copy or process. `own` are the atoms about one copy."""
     protocol, apart = conditions.protocol, not_(eq(k, d))
     timeless = [atom for atom in own if t not in atom.term.free]
     knows = Atom(
@@ -223,7 +227,7 @@ def _pairs(
 
 
 def same(a: Term, b: Term) -> Atom:
-    """That two variables are equal."""
+    """Return the atom "a equals b"."""
     return Atom(eq(a, b), f"{name_of(a)} is {name_of(b)}", 0.7)
 
 
@@ -232,7 +236,7 @@ def _distinct(*atoms: Atom) -> list[Atom]:
 
 
 def equal_keys(protocol: Protocol, relation: Relation) -> Family:
-    """Which numbers of a key are equal to each other, or to those on the copy of its message."""
+    """Return the template for equalities among the parts of a key and the values on its message's copy."""
     takes = relation.symbol.takes
     key = [f.variable(name, sort) for name, sort in zip(letters(takes), takes, strict=True)]
     atoms = [same(a, b) for a, b in combinations(key, 2) if a.sort == b.sort]
@@ -245,6 +249,7 @@ def equal_keys(protocol: Protocol, relation: Relation) -> Family:
 
 
 def _at_head(relation: Relation, key: list[Term], hidden: list[Term]) -> Atom:
+    """Return the atom "this entry is the head of its queue"."""
     assert relation.ahead
     other = [f.fresh(x.sort) for x in key[1:]]
     behind = exists(other, and_(relation.symbol(key[0], *other), relation.ahead(key[0], *other, *key[1:])))
@@ -254,6 +259,7 @@ def _at_head(relation: Relation, key: list[Term], hidden: list[Term]) -> Atom:
 
 
 def _ahead(relation: Relation, key: list[Term], hidden: list[Term], names: dict[Term, Term]) -> Atom:
+    """Return the atom "this entry is not ahead of the one with the renamed variables"."""
     assert relation.ahead
     more = {x: f.fresh(x.sort) for x in hidden}
     later = [key[0], *((names | more).get(x, x) for x in key[1:])]

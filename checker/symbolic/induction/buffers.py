@@ -1,7 +1,7 @@
-"""The parts of a state that only repeat something of a message: its destinations, or what its copy carried.
+"""Finds state fields that only duplicate data of a message: its destinations, or the metadata of its copy.
 
-The proof puts the original in the place of such a part. So all that it knows of a copy holds of a buffered one too.
-Likewise it puts 0 in the place of a counter that the chosen readings never change.
+The proof replaces such a field by the original, so every conjunct about a copy in transit also covers a buffered one.
+Likewise it replaces a counter by 0 if the chosen readings of the model never change it.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from .network import in_system, of_all
 
 
 def collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Entries]]:
-    """The sets and queues of a state that are in no other collection, with their paths."""
+    """Yield the outermost sets and queues of a state, with their paths."""
     if isinstance(shape, Entries) and shape.item is not None:
         yield path, shape
     for name, part in shape.named(path) if isinstance(shape, Fields) else ():
@@ -29,7 +29,7 @@ def collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Entries]
 
 
 def message_axis(shape: Entries) -> int | None:
-    """Where in the key of an entry the sender of its first Message stands; the number follows. None without one."""
+    """Return the key position of the sender of an entry's first Message (its number follows), or None."""
     for axis, place in enumerate(shape.keys()):
         part = shape.item
         for i in place[:-1]:
@@ -41,7 +41,7 @@ def message_axis(shape: Entries) -> int | None:
 
 
 def originals(protocol: Protocol) -> dict[Symbol, Term]:
-    """Definitions for stored functions. Z3 has shown that every step keeps them, in all entries that exist."""
+    """Return a definition for each redundant field. Z3 has shown that every step preserves it in all entries."""
     options = dict(_options(protocol))
     while True:
         chosen = {symbol: terms[0] for symbol, terms in options.items() if terms}

@@ -16,13 +16,13 @@ from .conditions import SYSTEM
 from .guesses import Fact
 
 Cube = tuple[int, ...]
-"""Literals that are never all true: 2i stands for atom i, and 2i + 1 for its negation."""
+"""A conjunction of literals that is never true: 2i stands for atom i, and 2i + 1 for its negation."""
 MOST_CUBES = 12_000
-"""Longer clauses are not tried once so many shorter combinations occur in the samples."""
+"""Longer clauses are not tried once this many shorter combinations occur in the samples."""
 
 
 class Clauses:
-    """The candidates of one family, the simplest first."""
+    """The shortest clauses of one family that no sample contradicts, cheapest first."""
 
     def __init__(self, family: Family, samples: Sequence[Situations], under_load: Callable[[f.Term], f.Term]) -> None:
         self.family, self._context = family, under_load(family.context.term)
@@ -32,7 +32,7 @@ class Clauses:
         self._facts: dict[Cube, Fact] = {}
 
     def _masks(self, samples: Sequence[Situations]) -> tuple[int, list[int]]:
-        """A bit for each distinct way in which the atoms are true or false: all bits, and those of each literal."""
+        """Assign a bit to each distinct valuation of the atoms; return the mask of all bits and of each literal."""
         terms, rows = self._terms, set[bytes]()
         for one in samples:
             if len((places := one.where(self.family.bound, self._context)).situation):
@@ -42,7 +42,7 @@ class Clauses:
         return every, [mask for column in columns for mask in (column, every ^ column)]
 
     def _is_anchored(self, cube: Cube) -> bool:
-        """Whether each integer variable is the argument of a function: Z3 finds no values to try for any other."""
+        """Return whether each integer variable is a function argument; Z3 cannot instantiate any other."""
         numbers = {x for literal in cube for x in self.family.atoms[literal // 2].term.free if x.sort == f.INT}
         return not numbers.difference(*(self._anchors[literal // 2] for literal in cube))
 
@@ -50,7 +50,7 @@ class Clauses:
         return self.family.context.cost + sum(self.family.atoms[literal // 2].cost for literal in cube)
 
     def against(self, example: Situations, excluded: Container[Fact]) -> Iterator[tuple[float, Fact]]:
-        """The candidates that are false in the example, each with its cost, the simplest first."""
+        """Yield the candidates that are false in the counterexample, each with its cost, cheapest first."""
         every, masks = self._masks([example])
         for cube in self.cubes if every else ():
             if reduce(and_, map(masks.__getitem__, cube), every) and self._fact(cube) not in excluded:
@@ -73,7 +73,7 @@ def _arguments(term: f.Term) -> set[f.Term]:
 
 
 def _impossible(every: int, masks: list[int], size: int) -> Iterator[Cube]:
-    """The combinations of at most `size` literals that never occur, although each of their parts does."""
+    """Yield the minimal combinations of at most `size` literals that occur in no sample."""
     level: dict[Cube, int] = {(): every} if every else {}
     yield from () if every else [()]
     for length in range(1, size + 1):

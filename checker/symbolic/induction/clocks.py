@@ -1,9 +1,9 @@
-"""The theory of causal pasts, in counters. The message k.t is message number t of process k.
+"""Axioms of the base theory, which represents causal pasts by counters. k.t is message number t of process k.
 
-It describes a run up to its first violation of causal order. Until then a process has delivered exactly the messages to
-it that are in its past, so one number for each sender tells the past. So that every k.t exists, each process is
-imagined to go on sending for ever afterwards. In tests/proofs, test_clocks_derived.py lets Z3 derive every axiom from
-pasts as sets, and test_clocks.py holds them against real runs.
+The theory describes a run up to its first violation of causal order. Until then a process has delivered exactly the
+messages to it that are in its past, so one counter per sender determines the past. To make every k.t exist, each
+process is assumed to keep sending for ever afterwards. test_clocks_derived.py has Z3 derive every axiom from pasts as
+sets, and test_clocks.py cross-checks the axioms against real runs.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ CLOCK = Symbol("clock", (PROCESS, INT, PROCESS), INT)
 LATEST = Symbol("latest", (PROCESS, INT, PROCESS), INT)
 """latest(k, t, d): the number of the latest of the first t messages of k that goes to d; 0 if none does."""
 AMOUNT = Symbol("amount", (PROCESS, INT, PROCESS), INT)
-"""amount(k, t, d): how many of the first t messages of k go to d."""
+"""count_to(k, t, d): how many of the first t messages of k go to d."""
 
 COUNTERS = frozenset({LATEST, AMOUNT})
 
@@ -51,45 +51,45 @@ t, u = (variable(name, INT) for name in "tu")
 
 
 def within(number: Term, top: Term) -> Term:
-    """1 <= number <= top."""
+    """Return the formula 1 <= number <= top."""
     return and_(le(ONE, number), le(number, top))
 
 
 def larger(a: Term, b: Term) -> Term:
-    """The maximum."""
+    """Return the term max(a, b)."""
     return arithmetic("max", a, b)
 
 
 class Cut(NamedTuple):
-    """A causal past. Each field counts messages of process k, which are always its first ones."""
+    """A causal past as functions. Each field counts a prefix of the messages of process k."""
 
     known: Callable[..., Term]
-    """known(k): those that are in this past."""
+    """known(k): the messages in this past."""
     seen: Callable[..., Term]
-    """seen(k, d): those that d knew at its last event in this past."""
+    """seen(k, d): the messages that d knew at its last event in this past."""
     covered: Callable[..., Term]
-    """covered(k, d): those that a message to d follows in this past."""
+    """covered(k, d): the messages that causally precede some message to d in this past."""
     followed: Callable[..., Term]
-    """followed(k): those that any message follows in this past."""
+    """followed(k): the messages that causally precede any message in this past."""
 
     def has(self, k: Term, t: Term) -> Term:
-        """k.t is in this past."""
+        """Return the formula "k.t is in this past"."""
         return within(t, self.known(k))
 
     def latest(self, k: Term, d: Term) -> Term:
-        """The number of the latest message of k to d in this past, or 0."""
+        """Return the number of the latest message of k to d in this past, or 0."""
         return LATEST(k, self.known(k), d)
 
     def pending(self, k: Term, t: Term, d: Term) -> Term:
-        """k.t is in this past and goes to d, and its delivery there is not in this past."""
+        """Return the formula "k.t is in this past and goes to d, but its delivery at d is not in this past"."""
         return and_(le(t, self.known(k)), DEST(k, t, d), lt(self.seen(k, d), t))
 
     def required(self, k: Term, t: Term, d: Term) -> Term:
-        """The Propagation Constraints of Kshemkalyani and Singhal require the fact "d must still get k.t"."""
+        """Return the formula "the Propagation Constraints of Kshemkalyani and Singhal require tracking k.t for d"."""
         return and_(self.pending(k, t, d), lt(self.covered(k, d), t))
 
     def after_send(self, sender: Term, number: Term = NUMBER) -> Cut:
-        """This past of the sender, after it has sent the message with this number."""
+        """Return this past of the sender after it has sent the message `number`."""
         return Cut(
             lambda k: ite(eq(k, sender), number, self.known(k)),
             lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), number, self.seen(k, d)),
@@ -98,7 +98,7 @@ class Cut(NamedTuple):
         )
 
     def after_delivery(self, sent: Cut) -> Cut:
-        """This past of ME, after it has delivered a message; `sent` is the past just after the message's send."""
+        """Return this past of ME after a delivery; `sent` is the past just after the message's send."""
         return Cut(
             lambda k: larger(self.known(k), sent.known(k)),
             lambda k, d: larger(self.seen(k, d), ite(eq(d, ME), sent.known(k), sent.seen(k, d))),
@@ -107,7 +107,7 @@ class Cut(NamedTuple):
         )
 
     def axioms(self, owner: Term, load: str) -> list[Term]:
-        """What is true of every past of the process `owner`."""
+        """Return the axioms that hold of every past of the process `owner`."""
         known, seen, covered, followed = self.known(k), self.seen(k, d), self.covered(k, d), self.followed(k)
         to_all = [forall([k, d], le(followed, larger(covered, seen)))] if load == "broadcast" else []
         return [
@@ -122,14 +122,14 @@ class Cut(NamedTuple):
 
 
 def symbols_of(holder: str) -> list[Symbol]:
-    """The fields of a Cut as unknown functions."""
+    """Return the uninterpreted functions for the past of a state or of a copy (the `holder`)."""
     return [
         Symbol(f"{name} of {holder}", (PROCESS,) * n, INT) for name, n in zip(Cut._fields, (1, 2, 2, 1), strict=True)
     ]
 
 
 def becoming(holder: str, cut: Cut) -> dict[Symbol, Term]:
-    """The definitions that make `cut` the past of a state, or of a copy."""
+    """Return the definitions that make `past` the past of a state, or of a copy."""
     return {symbol: field(*symbol.axes) for symbol, field in zip(symbols_of(holder), cut, strict=True)}
 
 
@@ -146,7 +146,7 @@ TO_ALL = {
     DEST: and_(le(ONE, DEST.axes[1]), not_(eq(DEST.axes[0], DEST.axes[2]))),
     **{symbol: ite(eq(DEST.axes[0], DEST.axes[2]), ZERO, DEST.axes[1]) for symbol in (LATEST, AMOUNT)},
 }
-"""What these functions are where every message is a broadcast."""
+"""Closed forms of these functions if every message is a broadcast."""
 
 COUNTING = [
     forall([k, t, d], implies(DEST(k, t, d), and_(le(ONE, t), not_(eq(k, d))))),
@@ -168,18 +168,18 @@ IN_TURN = le(OF_COPY.latest(SENDER, ME), OF_STATE.known(SENDER))
 
 
 def last_missing(k: Term, t: Term) -> Term:
-    """ME has not delivered k.t, which the copy's past requires for ME.
+    """Return the formula "ME has not delivered k.t, which the copy's past requires for ME".
 
-    If the copy is not DUE there is such a message: a past is finite, so one of the missing messages is a last one.
+    Such a message exists unless the copy is DELIVERABLE: a past is finite, so some missing message is a last one.
     """
     return and_(eq(t, OF_COPY.latest(k, ME)), lt(OF_STATE.known(k), t), OF_COPY.required(k, t, ME))
 
 
 def axioms(step: str, load: str) -> list[Term]:
-    """What is true when ME starts, when it sends its message NUMBER, when a copy to it is not yet delivered
-    (the step `receive`), or at any other step.
+    """Return the axioms for a step of ME: `start`, `send` of its message NUMBER, `receive`, or any other.
 
-    `load` is unicast, multicast or broadcast. No message goes to its own sender.
+    At `receive`, a copy to ME is not yet delivered. `load` is unicast, multicast or broadcast. No message goes to its
+    own sender.
     """
     found = [
         forall([k], within(RANK(k), COUNT)),

@@ -1,7 +1,7 @@
-"""What Z3 must show for a theorem: each condition is about one step of one process, and at most one copy.
+"""Verification conditions of an inductive proof. Each is about one step of one process and at most one copy.
 
-The induction runs over the steps of a run up to its first violation of causal order. So a fact need only be kept by
-deliveries that are due, and the first goal shows that there are no others.
+The induction runs over the steps of a run up to its first violation of causal order. So only deliveries in causal order
+must preserve a conjunct of the invariant, and the first goal shows that there are no other deliveries.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from . import clocks, group_counters
 from .guesses import Fact
 
 SYSTEM = "system"
-"""The holder of a fact about all processes and all packets together."""
+"""The `holder` of a conjunct about the global state: all processes and all packets together."""
 SO_LONG = "a copy waits as long as causal order demands"
 NO_LONGER = "a copy waits no longer than causal order demands"
 
 
 @dataclass(frozen=True)
 class Condition:
-    """At this `step`, the invariant and what is `assumed` imply the `goal`, which `text` puts into words."""
+    """A verification condition: at this `step`, the invariant and `assumed` imply `goal`; `text` describes it."""
 
     step: str
     place: tuple[str, int]
@@ -38,13 +38,13 @@ class Condition:
     has_copy: bool = False
     """Whether it is about a copy that ME has not delivered, as every condition of `receive` is."""
     in_passing: bool = False
-    """Whether the copy of `receive` may be one that ME only relays, so that the axioms of a receipt do not apply."""
+    """Whether ME may only be relaying the copy of `receive`, so that the axioms of a receipt do not apply."""
     keeps: Fact | None = None
-    """The fact that the step must keep; None for a goal."""
+    """The conjunct that the step must preserve; None for a goal."""
 
     @property
     def holders(self) -> tuple[str, ...]:
-        """Whose facts it may rely on."""
+        """The holders (state, copy, system) whose conjuncts may serve as hypotheses."""
         if self.step == "start":
             return ()
         return (STATE, SYSTEM, CONTROL) if self.has_copy or self.step == "receive" else (STATE, SYSTEM)
@@ -56,10 +56,10 @@ class Condition:
 
 
 class Theory(ABC):
-    """The conditions of one model under a load.
+    """Generates the verification conditions of one model under a load (unicast, multicast or broadcast).
 
-    `goals` has those of each property; all properties but CausalOrder rely on that one. Each list in `absurd` must
-    have a condition that cannot be proved, or else the hypotheses contradict each other.
+    `goals` has those of each property; all other properties rely on CausalOrder. Each list in `vacuity_checks` must
+    contain an unprovable condition, or else the hypotheses are contradictory.
     """
 
     goals: dict[str, list[Condition]]
@@ -69,7 +69,7 @@ class Theory(ABC):
         self.load, self._axioms = load, cache(clocks.axioms)
 
     def keeping(self, fact: Fact) -> list[Condition]:
-        """The conditions under which a fact is true of all states, of all copies, or of the system."""
+        """Return the conditions that make a conjunct hold initially and after every step."""
         parts = (replace(fact, formula=part) for part in _directions(fact.formula))
         return [replace(one, keeps=fact) for part in parts for one in self._keeping(part)]
 
@@ -78,17 +78,17 @@ class Theory(ABC):
 
     @abstractmethod
     def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
-        """What is given at the step, the goal, and the facts."""
+        """Return the formulas for Z3: the hypotheses of the step, the goal, and the conjuncts."""
 
     def axioms(self, condition: Condition, symbols: frozenset[f.Symbol]) -> list[Term]:
-        """The axioms of the step, but only those about the functions that occur."""
+        """Return those axioms of the step that mention only the functions that occur."""
         step = "receive" if condition.has_copy else "relay" if condition.in_passing else condition.step
         symbols |= {DEST, f.COUNT.data, *(clocks.symbols_of(holder)[0] for holder in (STATE, CONTROL))}
         symbols |= {group_counters.LATEST_IN} if group_counters.AMOUNT_IN in symbols else set()
         return [x for x in (*self._axioms(step, self.load), *group_counters.axioms(step)) if x.symbols <= symbols]
 
     def under_load(self, term: Term) -> Term:
-        """The term, simplified if every message is a broadcast."""
+        """Simplify the term if every message is a broadcast."""
         return f.expand(term, clocks.TO_ALL) if self.load == "broadcast" else term
 
 
@@ -97,7 +97,7 @@ class Conditions(Theory):
 
     pasts = clocks.AFTER
     at_delivery: tuple[Term, ...] = (clocks.DUE,)
-    """The past of ME after each step, and what is true at a delivery that keeps causal order."""
+    """`pasts` is the past of ME after each step; `at_delivery` holds at every delivery in causal order."""
 
     def __init__(self, algorithm: Algorithm, bounds: Bounds) -> None:
         super().__init__(bounds.dests)
@@ -132,7 +132,7 @@ class Conditions(Theory):
         ]
 
     def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
-        """What is given at the step, with only the axioms of functions that occur; the goal; and the facts."""
+        """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
         assert all(fact.holder in condition.holders for fact in facts)
         known = [f.substitute(fact.formula, {TO: ME}) for fact in facts]
         symbols = f.and_(*known).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
@@ -141,7 +141,7 @@ class Conditions(Theory):
 
 
 def _directions(formula: Term) -> tuple[Term, ...]:
-    """Formulas whose conjunction is this one. An equivalence becomes two implications, which Z3 proves more easily."""
+    """Split a formula into conjuncts. An equivalence becomes two implications, which Z3 proves more easily."""
     if formula.op == "not" and formula.args[0].op == "exists":
         bound, wrong = f.opened(formula.args[0])
         *given, last = f.conjuncts(wrong)
@@ -152,7 +152,7 @@ def _directions(formula: Term) -> tuple[Term, ...]:
 
 
 def mentions(symbols: frozenset[f.Symbol], k: Term, t: Term) -> Iterator[Term]:
-    """Formulas that say nothing, and lead Z3 to look whether the algorithm's sets have the message k.t."""
+    """Yield vacuous equations that lead Z3 to instantiate the algorithm's sets with the message k.t."""
     for symbol in sorted(symbols):
         if 1 in map(symbol.takes.count, (f.INT, f.GROUP)) and f.BOOL not in symbol.takes:
             count = group_counters.AMOUNT_IN(k, clocks.OF_COPY.known(k), group_of(k, t))
@@ -171,6 +171,6 @@ def at_step(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) ->
 
 
 def _after(action: Action, after: dict[str, clocks.Cut]) -> dict[f.Symbol, Term]:
-    """The state and its past after the step, and a copy that it sends with its past, over those before the step."""
+    """Define the state and its past after the step, and any copy sent with its past, in terms of the pre-state."""
     pasts = clocks.becoming(STATE, after[action.name]) | clocks.becoming(CONTROL, clocks.OF_STATE)
     return pasts | {cell.symbol: cell.value for cell in action.cells}

@@ -1,4 +1,7 @@
-"""Templates for a model that transmits differences: how its variables relate to what each receiver has rebuilt."""
+"""Invariant templates for a model that transmits only differences from its previous message on a channel.
+
+They relate the sender's variables to the full value that each receiver has decoded ("rebuilt") from the differences.
+"""
 
 from __future__ import annotations
 
@@ -35,9 +38,9 @@ LEMMA = "on a FIFO channel, the receiver rebuilds from the copies what the sende
 def extended(
     question: Question, algorithm: Algorithm | Protocol, tick: Callable[[str], None]
 ) -> tuple[Question, Protocol, Samples] | None:
-    """The question about the model whose copies also carry the rebuilt values, with its formulas and its samples.
+    """Return the problem, encoding and samples for the model whose copies also carry the decoded values.
 
-    None if the model rebuilds nothing.
+    Return None if the model decodes nothing.
     """
     loaded, bounds, channel = question.calls.loaded, question.bounds, question.calls.channel_rule
     if not channel.startswith("fifo"):
@@ -54,7 +57,7 @@ def extended(
 
 
 def facts_and_fields(model: Rebuilding, protocol: Protocol, worlds: Sequence[World]) -> tuple[list[Fact], list[str]]:
-    """The candidates that are true of the sampled states, and the paths of the fields that need no other meaning."""
+    """Return the candidates that hold in the sampled states, and the paths of fields that need no others."""
     (own, rebuilt), skipped = protocol.state.parts, [REBUILT, protocol.state.parts[0].named(OWN)[model.index][0]]
 
     def is_true(fact: Fact) -> bool:
@@ -87,7 +90,7 @@ def _candidates(protocol: Protocol) -> Iterator[Fact]:
 
 
 def _carried(protocol: Protocol, axes: tuple[Term, ...]) -> Iterator[Term]:
-    """Whether a message to TO alone, sent now, would have an entry that begins with these processes."""
+    """Yield formulas "a message sent now to TO alone would carry an entry that begins with these processes"."""
     for one in (x for move in protocol.handler("send").moves for x in move.transmissions):
         for cell in one.cells:
             is_sent = cell.symbol.name.startswith(SENT) and cell.symbol.sort == BOOL

@@ -1,7 +1,7 @@
-"""Templates for queues whose entries keep flags, numbers, vectors or sets beside their message.
+"""Invariant templates for queues whose entries store flags, numbers, vectors or sets beside their message.
 
-They relate a *mention* of a message (an entry, a signal, a copy) to the messages before it, as in "if an entry of U has
-needs = False, then all earlier messages of its sender are delivered".
+They relate a *mention* of a message (a queue entry, a signal or a copy) to earlier messages, as in "if an entry of U
+has needs = False, then all earlier messages of its sender are delivered". k.t is message t of process k.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ from .network_conditions import NetworkConditions
 
 WAS_SENT = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
 ALWAYS = Atom(f.TRUE, "{k} is not {d}", 0)
-"""No restriction; `clauses` leaves these words out."""
+"""The trivial context. `ClauseCandidates` omits its description."""
 NOT_PREVIOUS = "is neither 0 nor the number of an earlier message to {d}"
 LATER, FOREIGN = {t: u, d: e}, {k: q, t: u, d: e}
 
 
 class Mention(NamedTuple):
-    """That an entry, a signal or a copy is about k.t, and perhaps d. `fields` are functions of its `key`."""
+    """An entry, a signal or a copy that refers to k.t, and perhaps to d. `fields` are functions of its `key`."""
 
     atom: Atom
     symbol: Symbol
@@ -39,20 +39,20 @@ class Mention(NamedTuple):
     fields: Sequence[Slot]
     ahead: Symbol | None = None
     names: Sequence[str] = ()
-    """For an entry, what the parts of its key are called, after the owner."""
+    """For an entry, the names of the parts of its key, without the owner."""
 
     def about(self, names: dict[Term, Term]) -> Mention:
-        """The same for other variables."""
+        """Return the same mention with other variables."""
         names = names | {x: f.fresh(x.sort) for x in self.hidden}
         key, hidden = ([names.get(x, x) for x in some] for some in (self.key, self.hidden))
         return self._replace(atom=self.atom.about(names), key=key, hidden=hidden)
 
     def having(self, test: Term, text: str, more: Sequence[Term] = ()) -> Atom:
-        """That there is such a mention which passes a test."""
+        """Return the atom "some such mention satisfies `test`"."""
         return Atom(exists([*self.hidden, *more], and_(self.symbol(*self.key), test)), f"{self.atom.text} {text}", 1.1)
 
     def of_form(self, sort: str, *at: Term) -> Iterator[tuple[Term, str]]:
-        """The fields that have a value of this sort at these further arguments, with their names."""
+        """Yield the fields that have a value of this sort at the further arguments `at`, with their names."""
         for slot in self.fields:
             whole = of_all(slot.symbol)
             if (whole.sort, whole.takes[len(self.key) :]) == (sort, tuple(x.sort for x in at)):
@@ -72,7 +72,7 @@ def _key_names(shape: Entries | None) -> list[str]:
 
 
 def has_own_fields(conditions: NetworkConditions) -> bool:
-    """Whether the entries of a queue have more in them than a key and parts of a message or a packet."""
+    """Return whether queue entries store more than a key and parts of a message or a packet."""
     return conditions.protocol.is_stepwise and any(
         relation.ahead and _fields(conditions, relation.symbol)
         for relation in atoms.relations(conditions.protocol, conditions.originals)
@@ -97,7 +97,7 @@ def _mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> 
 
 
 def _counters(conditions: NetworkConditions, owner: Term, *at: Term) -> Iterator[tuple[Term, str]]:
-    """The single numbers of a process, or the items of its vectors."""
+    """Yield the integer fields of a process, or the items of its vectors, with their descriptions."""
     for slot in slots(conditions.protocol.state, STATE, STATE):
         fits = (slot.symbol.sort, slot.symbol.takes, slot.present) == (INT, (PROCESS,) * len(at), f.TRUE)
         if fits and slot.symbol not in conditions.originals:
@@ -105,7 +105,7 @@ def _counters(conditions: NetworkConditions, owner: Term, *at: Term) -> Iterator
 
 
 def _stages(one: Mention) -> Iterator[Atom]:
-    """The mention, and the same with each value of its flags."""
+    """Yield the mention's atom, and its refinement by each value of each flag."""
     yield one.atom
     for x, name in one.of_form(BOOL):
         yield from (one.having(x, f"with {name} = True"), one.having(not_(x), f"with {name} = False"))
@@ -117,7 +117,7 @@ def _is_previous(number: Term) -> Term:
 
 
 def _oddities(conditions: NetworkConditions, one: Mention) -> Iterator[Atom]:
-    """What is often never true: two numbers for one process, or a number that its counter has not given out."""
+    """Yield atoms that are often never true: two numbers for one process, or a number not yet issued."""
     x, y = f.fresh(INT), f.fresh(INT)
     for has, name in one.of_form(BOOL, d, x):
         yield one.having(and_(has, f.substitute(has, {x: y}), lt(x, y)), f"with two pairs ({{d}}, _) in {name}", [x, y])
@@ -139,7 +139,7 @@ def _open_numbers(one: Mention) -> list[tuple[Term, str]]:
 
 
 def _below(one: Mention, p: Term) -> Iterator[Atom]:
-    """That a number of the mention, or its number for process p, is below t."""
+    """Yield the atoms "a number of the mention, or its number for process p, is below t"."""
     x, P = f.fresh(INT), name_of(p)
     yield from (one.having(lt(number, t), f"with {name} below {{t}}") for number, name in one.of_form(INT))
     yield from (one.having(lt(number, t), f"with {name}[{P}] below {{t}}") for number, name in one.of_form(INT, p))
@@ -148,14 +148,14 @@ def _below(one: Mention, p: Term) -> Iterator[Atom]:
 
 
 def _successor(one: Mention) -> tuple[Mention, Term]:
-    """For an entry at the receiver: that q has one about a message of k, and that this comes after k.t."""
+    """For an entry at the receiver, return q's entry for another message of k, and the test that it follows k.t."""
     later, n = one.about({d: q}), f.fresh(INT)
     atom = later.atom._replace(text=later.atom.text.replace("{t}", "a number above {t}"))
     return later._replace(atom=atom, key=[n if x is t else x for x in later.key], hidden=[n, *later.hidden]), lt(t, n)
 
 
 def _unheeded(one: Mention, received: Sequence[Mention]) -> Iterator[Atom]:
-    """That the sender has no entry about a successor of k.t that is older than this mention, by their numbers."""
+    """Yield the atoms "the sender has no entry for a successor of k.t numbered below this mention"."""
     for (number, name), (entry, follows) in product(one.of_form(INT), map(_successor, received)):
         for place, its_name in (x for x in _open_numbers(entry) if x[0] is not entry.hidden[0]):
             older = entry.having(and_(follows, lt(place, number)), f"with {its_name} below that entry's {name}")
@@ -163,7 +163,7 @@ def _unheeded(one: Mention, received: Sequence[Mention]) -> Iterator[Atom]:
 
 
 def _orders(mentions: Sequence[Mention]) -> Iterator[Family]:
-    """That a queue is in the order of the numbers of its messages, or that all its messages precede another's."""
+    """Yield the templates "a queue is sorted by message number" and "all its messages precede another's"."""
     for one, other in product([x for x in mentions if x.ahead and not x.hidden], repeat=2):
         other = other.about(LATER if one.key[0] is k else {t: u})
         both = Atom(and_(one.atom.term, other.atom.term), f"{one.atom.text} and {other.atom.text}", 0.5)
@@ -179,7 +179,7 @@ def _names_message(number: Term, sender: Term, receiver: Term, top: Term) -> Ter
 
 
 def _reasons(conditions: NetworkConditions, one: Mention, queues: Sequence[Mention]) -> Iterator[Family]:
-    """For Delivery: what an entry at the sender waits for, and that it waits only for its own past."""
+    """Yield templates for Delivery: why an entry at the sender waits, and that it waits only for its own past."""
     p, reasons, odd = f.fresh(PROCESS), [], []
     for x, name in one.of_form(INT, p):
         strange = not_(_names_message(x, p, k, CLOCK(k, t, p)))
@@ -202,7 +202,7 @@ def _of_earlier(atom: Atom) -> Atom:
 
 
 def families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
-    """The templates for a protocol that `has_own_fields`. `occurs` is that of `atoms.families`."""
+    """Yield the templates for a protocol that `has_entry_fields`. `occurs` tests a formula on the samples."""
     protocol, mentions = conditions.protocol, list(_mentions(conditions, occurs))
     for relation in atoms.relations(protocol, conditions.originals):
         yield atoms.equal_keys(protocol, relation)

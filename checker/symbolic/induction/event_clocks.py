@@ -1,7 +1,7 @@
-"""Proofs for a direct model whose clock ticks at deliveries as well as at sends.
+"""The proof strategy for a direct model whose clock advances at deliveries as well as at sends.
 
-Each delivery is imagined to be followed by the send of a message to nobody. The number of a message is then the clock
-at its send, so the theory `clocks` and its templates apply as they are. The model must not read `message.number`.
+The proof pretends that each delivery is followed by the send of a message to nobody. A message's number then equals the
+clock at its send, so the base axioms and templates apply unchanged. The model must not read `message.number`.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _TICK = f.shifted(_DELIVERED.known(ME), 1)
 
 
 def counts_events(algorithm: Algorithm) -> bool:
-    """Whether a number of the state grows in every step, and the numbers of messages serve only to name them."""
+    """Return whether a counter of the state grows in every step, and message numbers serve only as identifiers."""
     for action, sender in ((algorithm.send, ME), (algorithm.receive, SENDER)):
         any_dests = {DEST: f.Symbol("goes to", (f.PROCESS,), f.BOOL)(DEST.axes[2])}
         for term in (action.guard, *(x.value for x in action.cells), *(x.formula for x in action.obligations)):
@@ -52,7 +52,7 @@ def counts_events(algorithm: Algorithm) -> bool:
 
 
 class EventConditions(Conditions):
-    """A receipt is the delivery together with the send to nobody."""
+    """Verification conditions in which a receipt is the delivery followed by the send to nobody."""
 
     pasts = clocks.AFTER | {"receive": _DELIVERED.after_send(ME, _TICK)}
     at_delivery = (
@@ -68,7 +68,7 @@ def _by_events(message: Message, before: Past) -> Message:
 
 @lru_cache(maxsize=4096)
 def _with_ticks(past: Past) -> Past:
-    """The sends of a past, numbered as events, with those to nobody. The pasts of the latter are left empty."""
+    """Number the sends of a past as events, and add the sends to nobody, whose own pasts stay empty."""
     found = [Sent(_by_events(one.message, one.past), _with_ticks(one.past)) for one in past.sent]
     events, sends = Counter([*(one.id[0] for one in found), *(p for _, p in past.delivered)]), {x.id for x in found}
     ticks = {(p, t) for p, count in events.items() for t in range(1, count + 1)} - sends
@@ -79,7 +79,7 @@ def world_by_events(
     algorithm: Algorithm, processes: int, state: tuple[int, Any, Past] | None = None,
     copy: tuple[Packet, Past] | None = None,
 ) -> World:  # fmt: skip
-    """As `world_of`, for one state or one copy."""
+    """Like `build_interpretation` for one state or one copy, but with messages numbered as events."""
     if state is not None:
         holder, owner, world = STATE, state[0], world_of(algorithm, processes, (*state[:2], _with_ticks(state[2])))
     else:
@@ -96,17 +96,17 @@ def world_by_events(
 
 
 class ByEvents(Approach[Algorithm]):
-    """For a direct model that counts events."""
+    """The strategy for a direct model that counts events."""
 
     def samples(self) -> Samples:
-        """Take random runs."""
+        """Sample random runs."""
         return sample(self.loaded, self.lifted, self.bounds, self.tick, world_by_events)
 
     def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
-        """The search in the theory `clocks`."""
+        """Create the search in the base theory of causal pasts."""
         self.notes, conditions = {"message": NOTE}, EventConditions(self.lifted, self.bounds)
         return Search(conditions, self.guesses(samples), hints, self.tick, effort, deadline)
 
     def worlds(self, **about: Any) -> Sequence[World]:
-        """The situation of a state or a copy, with messages numbered as events."""
+        """Build the interpretation of a state or a copy, with messages numbered as events."""
         return [world_by_events(self.lifted, self.bounds.processes, **about)]

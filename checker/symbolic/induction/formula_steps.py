@@ -21,11 +21,11 @@ from .network import OLDER, in_order
 from .samples import Samples
 
 Result = tuple[Any, frozenset[tuple[Packet | Signal, int]], tuple[Message, ...]]
-"""A step without the order of its packets: the state, each packet with its count, and the deliveries."""
+"""A step without the order of its packets: the new state, each packet with its count, and the deliveries."""
 
 
 def bindings(world: World, bound: Sequence[Term], test: Term) -> Iterator[None]:
-    """Give the variables, in the world, each of the values in turn that pass the test."""
+    """Assign each solution of `test` to the `bound` variables of the interpretation, yielding after each."""
     for values in witnesses(tuple(bound), test, compiled)(world, world.variables):
         world.variables.update(zip(bound, values, strict=True))
         if world.value(test):
@@ -33,7 +33,7 @@ def bindings(world: World, bound: Sequence[Term], test: Term) -> Iterator[None]:
 
 
 def choose_heads(handler: Handler, world: World) -> None:
-    """Give values, in the world, to the variables that stand for the heads of queues."""
+    """Assign values to the interpretation's variables that stand for the heads of queues."""
     for choice in handler.choices:
         world.variables |= dict.fromkeys(choice.names, 1)
         is_there = f.substitute(choice.branch.test, dict(zip(choice.branch.bound, choice.names, strict=True)))
@@ -41,7 +41,7 @@ def choose_heads(handler: Handler, world: World) -> None:
 
 
 def may_transmit(handler: Handler, world_of_call: Callable[[], World], packets: Sequence[Packet | Signal]) -> bool:
-    """Whether some possible move agrees with the order of these copies on each channel."""
+    """Return whether some enabled move agrees with the order of these copies on each channel."""
     copies = (one for one in packets if isinstance(one, Packet))
     wrong = [(*b.message[:2], *a.message[:2], a.to) for a, b in combinations(copies, 2) if a.to == b.to]
     if not wrong:
@@ -55,7 +55,7 @@ def may_transmit(handler: Handler, world_of_call: Callable[[], World], packets: 
 
 
 def steps_of(protocol: Protocol, handler: Handler, world: World, samples: Samples) -> set[Result]:
-    """The steps that the formulas of a handler give in the world of one call."""
+    """Evaluate a handler's formulas in the interpretation of one call, and return the steps they allow."""
     p, found = world.variables[ME], set()
     choose_heads(handler, world)
 

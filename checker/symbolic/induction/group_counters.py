@@ -1,4 +1,4 @@
-"""Counters of the messages in each group, which is a sender together with the destinations of its message."""
+"""Extends the base theory with message counters per group. A message's group is its sender plus its destinations."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from .clocks import OF_COPY, OF_STATE, k, t, u, within
 LATEST_IN = Symbol("latest in group", (PROCESS, INT, GROUP), INT)
 """latest(k, t, g): the number of the latest of the first t messages of k in the group g; 0 if there is none."""
 AMOUNT_IN = Symbol("amount in group", (PROCESS, INT, GROUP), INT)
-"""amount(k, t, g): how many of the first t messages of k are in the group g."""
+"""count_in(k, t, g): how many of the first t messages of k are in the group g."""
 g = f.variable("g", GROUP)
 
 
 @cache
 def axioms(step: str) -> list[Term]:
-    """What `clocks.axioms` says of the counters for a destination, said of those for a group."""
+    """Return the axioms of the group counters. They mirror those of the counters per destination."""
     latest, amount, own = LATEST_IN(k, t, g), AMOUNT_IN(k, t, g), group_of(k, u)
     found = [
         forall([k, t, g], implies(le(ZERO, t), or_(
@@ -42,7 +42,7 @@ def axioms(step: str) -> list[Term]:
 
 
 def tables_of(messages: Iterable[Message]) -> Tables:
-    """The counters for the first messages of some senders."""
+    """Compute the group counters for these messages, which are a prefix of each sender's messages."""
     found: Tables = {LATEST_IN: {}, AMOUNT_IN: {}}
     numbers: dict[int, dict[int, list[int]]] = {}
     for sender, number, dests in sorted(messages):

@@ -1,4 +1,7 @@
-"""Candidates for the invariant: the templates that are true of the samples, without those that add nothing."""
+"""Generates candidate conjuncts of the invariant: templates that hold in the sampled runs, minus redundant ones.
+
+A slot is one function of a process's state or of a copy's metadata, such as a matrix or a set.
+"""
 
 from __future__ import annotations
 
@@ -16,24 +19,24 @@ from . import meanings
 from .meanings import Meaning, Slot
 
 POINTS = 700
-"""At how many places of the samples the templates of a slot are tried."""
+"""The number of sample points at which the templates of a slot are evaluated."""
 
 
 @dataclass(frozen=True)
 class Fact:
-    """A formula about every process state, or about every copy (the `holder`), and the same in words."""
+    """A conjunct of an invariant, with its description. `holder` says if it is about every state or every copy."""
 
     holder: str
     formula: Term
     text: str
     template: Term | None = None
-    """What a guessed fact says, whatever part of its slot it is about."""
+    """For a generated candidate, its statement without the restriction to a part of the slot."""
     doubtful: bool = False
-    """A mere bound on a part of a slot: it is often true of the samples by chance, and seldom needed."""
+    """Whether it is only a bound on a part of a slot. These often hold in the samples by chance and seldom help."""
 
 
 class Bound(NamedTuple):
-    """A fact, with the lowest and the highest value that it allows at each point."""
+    """A candidate, with the lowest and the highest value that it allows at each sample point."""
 
     fact: Fact
     low: Any
@@ -41,13 +44,13 @@ class Bound(NamedTuple):
 
 
 class Guesses:
-    """The candidates about one slot. A truth value counts as 0 or 1, so that an implication is a bound too."""
+    """Generates the candidates for one slot. Booleans count as 0 or 1, so that an implication is a bound too."""
 
     def __init__(
         self, slot: Slot, worlds: list[World], load: str, tick: Callable[[str], None],
         templates: Iterable[Meaning] | None = None,
     ) -> None:  # fmt: skip
-        """`templates` take the place of those in `meanings`."""
+        """`custom_templates` replace the default templates of the base theory."""
         self.slot, self.worlds, self.tick = slot, worlds, tick
         self.points = _points(slot, worlds)
         self._columns: dict[Term, Any] = {}
@@ -75,7 +78,7 @@ class Guesses:
             self.statements += self._where_true(self._column(term) > 0, term, f"{slot.text} {text}")
 
     def _exact_meaning(self, lost: Container[Term | None]) -> Fact | None:
-        """A fact that gives the whole slot its value. Templates are tried only until there is one."""
+        """Return a candidate that determines the whole slot. Templates are tried only until one is found."""
         if self._exact is None or self._exact.template in lost:
             self._exact = None
             for meaning in self._untried:
@@ -126,14 +129,14 @@ class Guesses:
                 yield Bound(fact, np.where(region, low, -top), np.where(region, high, top))
 
     def _holds(self, fact: Fact) -> bool:
-        """Whether the fact is true of all samples, and not only at the points."""
+        """Return whether the candidate holds in all samples, not only at the sample points."""
         if fact not in self._confirmed:
             self.tick(f"trying on the samples: {fact.text}")
             self._confirmed[fact] = all(world.value(fact.formula) for world in self.worlds)
         return self._confirmed[fact]
 
     def strongest(self, lost: Container[Term | None]) -> list[Fact]:
-        """A few candidates that say as much about the samples as all that are not `lost`."""
+        """Greedily select a few candidates that constrain the samples as tightly as all that are not `dropped`."""
         if exact := self._exact_meaning(lost):
             return [exact]
         margin = (0, 1) if self.slot.symbol.sort == BOOL else (self.values - 20, self.values + 20)
@@ -158,7 +161,7 @@ class Guesses:
 
 
 def _points(slot: Slot, worlds: list[World]) -> list[tuple[World, dict[Term, int]]]:
-    """Random places of the samples at which the slot exists: a third of them where its value is not 0 or False."""
+    """Pick random arguments at which the slot exists in the samples; at a third of them it is not 0 or False."""
     chance, axes = Random(0), slot.symbol.axes
     filled = [(w, at) for w in worlds for at, value in sorted(w.tables.get(slot.symbol, {}).items()) if value]
     entry = f.conjuncts(slot.present)[-1]

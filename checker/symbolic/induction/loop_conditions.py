@@ -1,8 +1,13 @@
-"""What Z3 must show about loops whose turns are steps of their own, so that Delivery follows.
+"""Verification conditions for Delivery in a model whose loop iterations are separate steps.
 
-The facts of the invariant hold between any two turns, so they cannot say that the buffer has nothing that is due. That
-is true only between calls, and has an induction of its own here: a message becomes due in the buffer of a process only
-when that process receives or delivers one, and each such step goes on with the loop or leaves nothing that is due.
+The invariant must hold between any two iterations, so it cannot express what holds only between calls of the model.
+Separate inductions show that:
+
+- No buffered message is deliverable. One becomes deliverable only when its process receives or delivers a message, and
+  each such step continues the loop or leaves nothing deliverable.
+- A loop that waits for something is blocked, because each step that may end the wait runs the loop.
+- The system becomes quiescent after its last send: loops terminate, and an internal step that moves no message, such as
+  a timer's, stays disabled until the process handles a message.
 """
 
 from __future__ import annotations
@@ -27,7 +32,7 @@ ENDS = "each turn of the loop but the last delivers or transmits a message, or a
 
 
 class Demand(NamedTuple):
-    """At any call of the handler, what is `assumed` implies the `goal`. `has_copy` is that of a Condition."""
+    """A condition: at any call of the handler, `assumed` implies `goal`. `has_copy` is as in `Condition`."""
 
     handler: Handler
     assumed: list[f.Term]
@@ -37,22 +42,22 @@ class Demand(NamedTuple):
 
 
 class AboutAllCopies(Condition):
-    """A condition that compares entries of a buffer, and so needs the facts about every copy to ME."""
+    """A condition that compares entries of a buffer, and so needs the conjuncts about every copy to ME."""
 
     @property
     def holders(self) -> tuple[str, ...]:
-        """Whose facts it may rely on."""
+        """The holders whose conjuncts may serve as hypotheses."""
         return STATE, SYSTEM, CONTROL
 
 
 def of_all_copies(formula: f.Term) -> f.Term:
-    """A fact about THIS copy as one about all; nothing if the functions of the whole system cannot say it."""
+    """Quantify a conjunct about THIS copy over all copies; return true if the global functions cannot express it."""
     each = f.forall([SENDER, NUMBER], f.implies(network.LEFT(*THIS), network.in_system(formula)))
     return each if each.symbols.isdisjoint(symbols_of(CONTROL)) else f.TRUE
 
 
 def without_guard(condition: Condition) -> Condition:
-    """For one of `network.basics` at a turn: why the loop chose its message would only distract Z3."""
+    """Drop the loop's choice of a message from the hypotheses of a basic invariant: it only distracts Z3."""
     if condition.step != TURN or network.LEFT in condition.goal.symbols:
         return condition
     needed = (x for x in condition.assumed if not any(symbol.name.startswith(STATE) for symbol in x.symbols))
@@ -60,24 +65,24 @@ def without_guard(condition: Condition) -> Condition:
 
 
 def given_by_call(loop: Handler) -> list[f.Term]:
-    """The variables of the call, such as the sender of its packet, that decide whether the loop goes on."""
+    """Return the variables of the call, such as its packet's sender, that decide whether the loop continues."""
     return [x for x, name in OUTER.items() if any(name in move.guard.free for move in loop.moves)]
 
 
 def drains(handler: Handler | None) -> bool:
-    """Whether this is a loop that delivers from the whole buffer; `rest` has the conditions of other loops."""
+    """Return whether this is a loop that delivers from the whole buffer, independently of the call's arguments."""
     if handler is None or handler.name != TURN:
         return False
     return any(move.deliveries for move in handler.moves) and not given_by_call(handler)
 
 
 def delivers_by_loops(protocol: Protocol) -> bool:
-    """Whether loops, and no steps of `internal`, take messages out of the buffer."""
+    """Return whether only loops, and no steps of `internal`, take messages out of the buffer."""
     return any(map(drains, protocol.handlers)) and not any(x.deliveries for x in protocol.handler("internal").moves)
 
 
 def nothing_due_stays(steps: Iterable[Transition]) -> Iterator[Demand]:
-    """That between calls no process holds a message that is due."""
+    """Yield the conditions which show that between calls no process buffers a deliverable message."""
     for step in (step for step in steps if not drains(step.move.then)):
         if step.delivers:
             alone = f.forall([k, t], f.implies(network.held(k, t, ME), f.same((k, t), THIS[:2])))
@@ -89,12 +94,12 @@ def nothing_due_stays(steps: Iterable[Transition]) -> Iterator[Demand]:
 
 
 def moves_message(move: Move) -> f.Term:
-    """Whether the move delivers a message or transmits a copy."""
+    """Return the formula "the move delivers a message or transmits a copy"."""
     return f.or_(network.delivers_any(move), *(f.exists(*x.branch[:2]) for x in move.transmissions if x.kind is None))
 
 
 def loops_end(protocol: Protocol) -> Iterator[Demand]:
-    """That no loop runs for ever: each copy is transmitted and delivered once, and sets and queues are finite."""
+    """Yield conditions for termination: each copy is transmitted and delivered once, and collections are finite."""
     for loop in protocol.loops:
         turns = [move for move in loop.moves if move.then]
         if not any(all(_shrinks(loop, move, path) for move in turns) for path, _ in collections(protocol.state)):

@@ -20,16 +20,16 @@ from .network_samples import Observed, disagreement
 from .samples import Samples
 
 MOST_TURNS = 200
-"""How many turns are tried in order to explain one step of Python."""
+"""The number of loop iterations that are tried to reproduce one step of the Python model."""
 
 
 class ObservedInTurns(Observed):
-    """`between` has the global states before the turns of the latest step."""
+    """An observer that splits each Python step into a move and loop iterations, and records the states `between`."""
 
     def _parts(
         self, handler: Handler, p: int, about: Any, wanted: Result, samples: Samples, seen: set[Any]
     ) -> Iterator[list[Result]]:
-        """The ways in which a call of the handler and the turns after it give the wanted step."""
+        """Yield the ways in which a call of the handler and the iterations after it produce the `wanted` step."""
         final, packets, messages = wanted
         world = self.world(p, about, wanted)
         for move in handler.moves:
@@ -49,13 +49,13 @@ class ObservedInTurns(Observed):
                     yield from ([part, *more] for more in later._parts(move.then, p, None, rest, samples, seen))
 
     def agrees(self, handler: Handler, p: int, about: Any, wanted: set[Result], samples: Samples) -> bool:
-        """Whether the formulas of a call allow the steps that Python gave, and none if Python gave none."""
+        """Return whether the formulas of a call allow Python's steps, and allow none if Python gave none."""
         if not wanted or not any(move.then for move in handler.moves):
             return super().agrees(handler, p, about, wanted, samples)
         return all(any(self._parts(handler, p, about, one, samples, set())) for one in wanted)
 
     def take(self, event: Event) -> StepTaken:
-        """Take a step. Raises Outside where the formulas, or `network`, do not describe it."""
+        """Take a step. Raises Unsupported if the formulas or the network theory do not describe it."""
         if not self.protocol.loops:
             return super().take(event)
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
@@ -82,6 +82,6 @@ def _copies(packets: list[Any]) -> list[Packet]:
 
 
 def _answering(steps: tuple[Step, ...]) -> ModelCalls:
-    """Stands for a model that gives these steps at any call."""
+    """Return a stand-in for a model that returns these steps from every call."""
     methods = dict.fromkeys(("send", "receive", "signal", "internal"), lambda *_: steps)
     return cast(ModelCalls, SimpleNamespace(channel_rule="unordered", **methods))

@@ -1,4 +1,8 @@
-"""What a number or a set entry of an algorithm may say about the causal past: the templates of invariants."""
+"""Invariant templates of the base theory: what a stored number or set entry may say about the causal past.
+
+An example is "V[k] is the count of known messages of k". Templates are instantiated for each `Slot`: one function of a
+process's state or of a copy's control information. k.t is message t of process k.
+"""
 
 from __future__ import annotations
 
@@ -28,9 +32,9 @@ LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc", f.GROUP: "gh"}
 
 @dataclass(frozen=True)
 class Slot:
-    """A function of the state or of the control information (the `holder`), where its entry is `present`.
+    """One function of the state or of the control information (the `holder`); it exists where `present` holds.
 
-    `text` names a number, as in "LAST[k][d]", or states a truth, as in "LOG has (k, t)"; `letters` name the axes.
+    `text` names a number, as in "LAST[k][d]", or states a membership, as in "LOG has (k, t)"; `letters` name the axes.
     """
 
     holder: str
@@ -41,31 +45,31 @@ class Slot:
 
     @property
     def value(self) -> Term:
-        """The function at its axes."""
+        """The function applied to its own argument variables (its axes)."""
         return self.symbol(*self.symbol.axes)
 
     def named(self, names: Sequence[str]) -> str:
-        """The text with other names for the axes."""
+        """Return the description with other names for the axes."""
         new = dict(zip(self.letters, names, strict=True))
         return re.sub(r"(?<=[\[( ])\w+", lambda word: new.get(word[0], word[0]), self.text)
 
     def axes(self, sort: str) -> dict[Term, str]:
-        """The axes of a sort with their letters."""
+        """Return the axes of one sort, with their letters."""
         return {x: name for x, name in zip(self.symbol.axes, self.letters, strict=True) if x.sort == sort}
 
     @property
     def processes(self) -> dict[Term, str]:
-        """The processes that a fact about this slot can mention, with their names."""
+        """The processes that a conjunct about this slot can mention, with their names."""
         return self.axes(PROCESS) | ROLES[self.holder]
 
 
 def letters(sorts: tuple[str, ...]) -> tuple[str, ...]:
-    """Distinct names for variables of these sorts."""
+    """Return distinct names for variables of these sorts."""
     return tuple((LETTERS[s][sorts[:i].count(s) :][:1] or f"x{i}") for i, s in enumerate(sorts))
 
 
 def slots(shape: Shape, path: str, text: str, takes: tuple[str, ...] = (), present: Term = f.TRUE) -> Iterator[Slot]:
-    """The slots of a value, which `text` names for the user."""
+    """Yield the slots of a value of this shape. `text` is the value's name for the user."""
     holder = path.partition(".")[0]
     if isinstance(shape, Scalar):
         yield Slot(holder, Symbol(path, takes, shape.sort), present, text, letters(takes))
@@ -92,7 +96,7 @@ def _is_blank(shape: Shape) -> bool:
 
 
 class Meaning(NamedTuple):
-    """A term with its words. With `when`, the term is only a lower bound, and only under that condition."""
+    """A term with its description. With `when`, the term is only a lower bound, and only under that condition."""
 
     term: Term
     text: str
@@ -100,7 +104,7 @@ class Meaning(NamedTuple):
 
 
 def cases(slot: Slot) -> Iterator[Meaning]:
-    """The parts of a slot that may have meanings of their own, such as the diagonal; the whole comes first."""
+    """Yield the parts of a slot that may need their own template, such as the diagonal; the whole slot first."""
     yield Meaning(f.TRUE, "")
     for (a, first), (b, second) in combinations(slot.processes.items(), 2):
         if a in slot.symbol.axes:
@@ -112,7 +116,7 @@ def cases(slot: Slot) -> Iterator[Meaning]:
 
 
 def numbers(slot: Slot, load: str) -> Iterator[Meaning]:
-    """What a number may equal, or be bounded by; the simplest come first."""
+    """Yield the terms that an integer may equal or be bounded by, simplest first."""
     yield Meaning(f.ZERO, "0")
     cuts = CUTS[slot.holder].items()
     for (g, G), (known, cut), (k, K) in product(slot.axes(f.GROUP).items(), cuts, slot.processes.items()):
@@ -140,7 +144,7 @@ def numbers(slot: Slot, load: str) -> Iterator[Meaning]:
 
 
 def numbers_or_zero(slot: Slot, load: str) -> Iterator[Meaning]:
-    """What a number may equal that is set back to 0 when it is no longer needed."""
+    """Yield the terms that an integer may equal if it is reset to 0 once it is no longer needed."""
     known, cut = next(iter(CUTS[slot.holder].items()))
     for k, K in slot.axes(PROCESS).items() if load == "broadcast" else ():
         text = f"the number of the latest {known} message of {K} if no {known} message follows that, and else 0"
@@ -148,7 +152,7 @@ def numbers_or_zero(slot: Slot, load: str) -> Iterator[Meaning]:
 
 
 def statements(slot: Slot) -> Iterator[Meaning]:
-    """Further statements about a number, which are no bounds."""
+    """Yield further statements about an integer that are not bounds."""
     x, (known, cut) = slot.value, next(iter(CUTS[slot.holder].items()))
     for (k, K), (d, D) in permutations(slot.processes.items(), 2):
         behind = le(x, larger(cut.covered(k, d), cut.latest(k, d)))
@@ -157,14 +161,14 @@ def statements(slot: Slot) -> Iterator[Meaning]:
 
 
 def basics(slot: Slot) -> Iterator[Meaning]:
-    """That a set names only messages of the past: a weak statement, which is easy to prove and often enough."""
+    """Yield "the set names only messages in the past": a weak statement, easy to prove and often enough."""
     known, cut = next(iter(CUTS[slot.holder].items()))
     for (k, K), (t, T) in product(slot.axes(PROCESS).items(), slot.axes(INT).items()):
         yield Meaning(f.implies(slot.value, cut.has(k, t)), f"only if {K}.{T} is {known}")
 
 
 def truths(slot: Slot, load: str) -> Iterator[Meaning]:
-    """What may follow from an entry of a set, or make it necessary."""
+    """Yield the formulas that a flag or a set membership may imply, or be implied by."""
     yield Meaning(f.FALSE, "never")
     yield Meaning(f.TRUE, "always")
     for g, G in slot.axes(f.GROUP).items():
@@ -226,5 +230,5 @@ def _addressed(slot: Slot, k: Term, t: Term, d: Term, M: str, D: str) -> Iterato
 
 
 def required_on_copy(k: Term, t: Term, d: Term) -> Term:
-    """The fact was required before the send, and is not about another destination of the message."""
+    """Return the formula "k.t was required for d before the send, and d is no other destination of the message"."""
     return and_(OF_COPY.required(k, t, d), or_(eq(d, TO), not_(DEST(SENDER, NUMBER, d))))

@@ -1,8 +1,8 @@
-"""What Z3 must show in the theory of moments. Each condition is about one process and at most one packet.
+"""Verification conditions of the ghost-counter theory. Each is about one process and at most one packet.
 
-The copies of a message leave in its `send`, and `receive` delivers its copy or lets it wait. A fact about a packet
-speaks of the moment at which the packet left, so it stays true. A fact about a state speaks of the present, so the
-steps of the other processes must keep it too.
+The copies of a message leave in its `send`, and `receive` delivers its copy or lets it wait. A conjunct about a packet
+refers to the counters at the time the packet left, so it stays true. A conjunct about a state refers to the current
+counters, so the steps of the other processes must preserve it too.
 """
 
 from __future__ import annotations
@@ -47,13 +47,13 @@ class MomentCondition(Condition):
 
     @property
     def holders(self) -> tuple[str, ...]:
-        """Whose facts it may rely on."""
+        """The holders whose conjuncts may serve as hypotheses."""
         return super().holders + (SIGNAL,) * (self.kind is not None)
 
 
 class Effect(NamedTuple):
-    """What a move does: the moment at which each transmission `leaves`, the functions `after` it, and the `stamps`
-    that say which pasts its packets have."""
+    """The effect of a move: the counters at which each transmission `leaves`, the functions `after` the move, and the
+    `stamps`, formulas that give its packets their causal pasts."""
 
     leaves: list[tuple[Transmission, Moment]]
     after: dict[Symbol, Term]
@@ -69,7 +69,7 @@ def _goes(transmissions: Sequence[Transmission], to: Term) -> Term:
 
 
 class MomentConditions(Theory):
-    """The conditions of one protocol, for the load and the channels of `bounds`.
+    """Generates the conditions of one protocol, for the load and the channels of `bounds`.
 
     The packets of one step are counted in an order that the proof chooses: in a send, all signals come before the
     copies (`signals_first`), or all come after them.
@@ -96,7 +96,7 @@ class MomentConditions(Theory):
         ]
 
     def effect(self, handler: Handler, move: Move) -> Effect:
-        """What the move does to the state, to the past of ME, and to the counters of the system."""
+        """Compute the move's effect on the state, the past of ME and the ghost counters."""
         name, found = handler.name, Effect([], {cell.symbol: cell.value for cell in move.cells}, [])
         now = {"start": moments.START, "receive": NOW.after_delivery()}.get(name, NOW)
         signals = [[one] for one in move.transmissions if one.kind is not None]
@@ -115,12 +115,12 @@ class MomentConditions(Theory):
         return found
 
     def _in(self, handler: Handler, assumed: Sequence[Term], goal: Term, text: str) -> Condition:
-        """A condition about any call of a method."""
+        """Build a condition about any call of a method."""
         given = (*(choice.formula for choice in handler.choices), *assumed)
         return MomentCondition(handler.name, handler.place, given, goal, text, kind=handler.kind)
 
     def _at(self, handler: Handler, move: Move, assumed: Sequence[Term], goal: Term, text: str) -> Condition:
-        """A condition about a step that is taken, and that does not violate causal order."""
+        """Build a condition about a step that is taken and does not violate causal order."""
         stamps = self.effect(handler, move).stamps if moments.BEHIND in goal.symbols or goal is f.FALSE else ()
         return self._in(
             handler, [move.guard, *[network.DUE] * (handler.name == "receive"), *stamps, *assumed], goal, text
@@ -141,10 +141,10 @@ class MomentConditions(Theory):
                 yield self._in(handler, [move.guard], not_(v.several(_ways([one], TO))), ONE_SIGNAL)
 
     def _progress(self) -> Iterator[Condition]:
-        """Delivery in fair runs: the oldest packet in transit stays ready, so by induction every packet is taken.
+        """Yield conditions for Delivery in fair runs: the oldest packet stays ready, so by induction all are taken.
 
-        Signals other than a token may wait for ever if there is a token: then the same is shown of the oldest copy.
-        A FIFO channel must not hold the oldest packet back behind another packet of the same step.
+        If there is a token, other signals may wait for ever; the argument then applies to the oldest copy. A FIFO
+        channel must not hold the oldest packet back behind another packet of the same step.
         """
         receive, queued = self.protocol.handler("receive"), self.channel.startswith("fifo")
         if queued and not self._is_oldest_offered():
@@ -162,7 +162,7 @@ class MomentConditions(Theory):
             )
 
     def _is_oldest_offered(self) -> bool:
-        """Whether each step transmits one packet to a process; or else runs are finite, and waiting blocks nothing."""
+        """Return whether a step transmits one packet per receiver, or runs are finite and waiting blocks nothing."""
         repeats = any(one.name in TURNS and move.transmissions for one, move in self.steps)
         if not repeats and all(len(move.transmissions) < 2 for _, move in self.steps):
             return True
@@ -198,7 +198,7 @@ class MomentConditions(Theory):
         return f.expand(f.substitute(term, {FROM: SENDER}), _PASTS | {KIND: f.constant(kind or 0)})
 
     def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
-        """What is given at the step, with only the axioms of functions that occur; the goal; and the facts."""
+        """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
         assert isinstance(condition, MomentCondition) and all(fact.holder in condition.holders for fact in facts)
         step, kind = condition.step, condition.kind
         token = {SINGLE: and_(*self.token.consequences(step, kind))} if self.token else {}
@@ -212,7 +212,7 @@ class MomentConditions(Theory):
         return [self.final(x) for x in given], self.final(condition.goal), [self.final(x, kind) for x in known]
 
     def axioms(self, condition: Condition, symbols: frozenset[Symbol]) -> list[Term]:
-        """The axioms of pasts and of moments, but only those about the functions that occur."""
+        """Return those axioms of pasts and ghost counters that mention only the functions that occur."""
         symbols |= {DEST, f.COUNT.data, *_PASTS, moments.symbols_at("now")[1]}
         symbols |= set() if symbols.isdisjoint({moments.BEHIND, TAKEN}) else {*_packets}
         for related in _RELATED:

@@ -1,4 +1,7 @@
-"""What a number in a state, a copy or a signal may say about the whole system: templates over `moments`."""
+"""Invariant templates that relate a number in a state, a copy or a signal to the ghost counters.
+
+Ghost counters exist only in the proof. They count, for example, the packets on a channel or all messages sent so far.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ from .moments import AMONG_ADDRESSED, AMONG_ALL, BEHIND, IDLE, KIND, NOW, TAKEN,
 
 
 class MomentGuesses:
-    """The candidates about all states and packets. `worlds` has the samples of each holder."""
+    """Generates the candidates about states and packets. `interpretations` has the samples of each holder."""
 
     def __init__(
         self, conditions: MomentConditions, worlds: Mapping[str, Sequence[World]], tick: Callable[[str], None]
@@ -53,14 +56,14 @@ class MomentGuesses:
         return self._true[holder, formula]
 
     def _of_any_signal(self, formula: Term) -> Iterator[Term]:
-        """No run has a signal. So a guess is tried on those that a state would transmit if no test held them back."""
+        """If no run has a signal, restate a candidate for the signals that a state would transmit if unguarded."""
         for one in self.conditions.keeping(Fact(SIGNAL, formula, "")):
             if one.step in (*TURNS, "internal"):
                 chosen = [x for x in one.goal.free if x is not ME]
                 yield forall(chosen, or_(*(eq(x, ME) for x in chosen if x.sort == PROCESS), one.goal))
 
     def strongest(self, lost: Container[Term | None]) -> list[Fact]:
-        """The candidates that are true of the samples and not `lost`, without most of those that add nothing."""
+        """Return the candidates that hold in the samples and are not `dropped`, without most redundant ones."""
         found = [x for x in self._others if x.formula not in lost and self._holds(x.holder, x.formula)]
         found += [fact for holder, slot in self._slots for fact in self._about(holder, slot, lost)]
         return list({(fact.holder, fact.formula): fact for fact in reversed(found)}.values())[::-1]
@@ -94,12 +97,12 @@ class MomentGuesses:
 
 
 def _names_messages(slot: Slot) -> bool:
-    """Whether the slot belongs to a set whose entries are identified by one number and any processes."""
+    """Return whether the slot belongs to a set whose entries are identified by one number and any processes."""
     return [sort for sort in slot.symbol.takes if sort != PROCESS] == [INT]
 
 
 def _of_entries(slot: Slot) -> Iterator[list[Meaning]]:
-    """Templates for a set of delivered messages, or of own ones, in groups of which one template is enough."""
+    """Yield templates for a set of delivered or own messages, in groups of which one template is enough."""
     ((number, T),), x, name = slot.axes(INT).items(), slot.value, slot.text
     place, its = AMONG_ALL.place(ME, number), f"message {T} of this process"
     if slot.present is f.TRUE:
@@ -131,7 +134,7 @@ def _of_deliveries(slot: Slot, number: Term, T: str) -> Iterator[Meaning]:
 
 
 def _of_pairs(protocol: Protocol) -> Iterator[Fact]:
-    """That two numbers of a state are the sender and the number of the message that it has delivered last."""
+    """Yield "these two numbers of a state are the sender and the number of the last delivered message"."""
     numbers = [slot for slot in slots(protocol.state, STATE, STATE) if slot.symbol[1:] == ((), INT)]
     for first, second in permutations(numbers, 2):
         place = AMONG_ADDRESSED.place(f.numbered(first.value), second.value, ME)
@@ -168,7 +171,7 @@ class _View:
         self.pairs = list(permutations(slot.processes.items(), 2))
 
     def _counts(self, at: Moment, when: str) -> Iterator[Meaning]:
-        """Counters that only grow."""
+        """Yield the counters that only grow."""
         for (a, A), (b, B) in self.pairs:
             yield Meaning(at.packets(a, b), f"the count of packets from {A} to {B} {when}")
         if self.has_token:
@@ -205,7 +208,7 @@ class _View:
                 yield Meaning(LATEST(a, top, b), f"the number of the latest {words % ''}")
 
     def values(self) -> Iterator[Meaning]:
-        """That the slot has one exact value."""
+        """Yield the templates that give the slot one exact value."""
         x, name = self.slot.value, self.slot.text
         if x.sort == INT:
             for by, more in ((0, ""), (1, "one more than ")):
@@ -218,7 +221,7 @@ class _View:
             yield from (Meaning(not_(x), f"it is never so that {name}"), Meaning(x, f"it is always so that {name}"))
 
     def statements(self) -> Iterator[Meaning]:
-        """Bounds of a number, and what it says about deliveries."""
+        """Yield bounds on a number, and statements that relate it to deliveries."""
         x, name, axes = self.slot.value, self.slot.text, self.slot.axes(PROCESS)
         yield Meaning(le(ZERO, x), f"{name} is at least 0")
         when, at = next(iter(self.moments.items()))

@@ -1,4 +1,7 @@
-"""The parts of a proof in the theory of moments, for models whose signals wait, carry vectors or hand on a token."""
+"""The proof strategy with ghost counters, for models whose signals wait, carry vectors or pass a token.
+
+Signals are control messages. Ghost counters exist only in the proof, and count packets and messages globally.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,7 @@ class _Search(Search):
 
 
 class MomentProof(Approach[Protocol]):
-    """The samples, the search and the second check for one model."""
+    """Samples runs, searches for an invariant, and checks it again, in the ghost-counter theory."""
 
     def __init__(self, question: Question, conditions: MomentConditions, tick: Callable[[str], None]) -> None:
         super().__init__(question, conditions.protocol, tick)
@@ -47,31 +50,31 @@ class MomentProof(Approach[Protocol]):
         self.lemmas = [RETURNS] * any(handler.name in TURNS for handler in self.lifted.handlers)
 
     def is_local(self, fact: Fact) -> bool:
-        """No fact is: the pasts of `check` do not count signals."""
+        """Return False: the causal pasts that `check` computes do not count signals."""
         return False
 
     def samples(self) -> Samples:
-        """Take random runs. Raises Outside where the formulas differ from Python."""
+        """Sample random runs. Raises Unsupported if the formulas disagree with the Python model."""
         return sample_moments(self.loaded, self.conditions, self.bounds, self.tick)
 
     def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
-        """The search for an invariant among the templates that are true of the samples."""
+        """Create the search among the templates that hold in the samples."""
         guesses = MomentGuesses(self.conditions, samples.worlds, self.tick)
         search = _Search(self.conditions, [], hints, self.tick, effort, deadline)
         search.templates = guesses
         return search
 
     def judged(self, facts: Sequence[Fact], sends: int) -> Iterator[bool]:
-        """For a shortest run to each global state with so many sends, whether the facts hold at its end."""
+        """Yield whether the conjuncts hold after a shortest run to each global state within `sends` sends."""
         start = Counted(self.loaded, self.conditions, replace(self.bounds, sends=sends, sends_per_process=None))
         for one in (one for level in levels(start, self.tick) for one in level):
             self.tick("judging the invariant")
-            worlds = one.samples(one.run.processes, one.transmitted)  # the older packets were judged when they left
+            worlds = one.samples(one.run.processes, one.transmitted)  # older packets were checked when they left
             yield all(world.value(fact.formula) for holder, world in worlds for fact in facts if fact.holder == holder)
 
 
 def moment_proof(question: Question, tick: Callable[[str], None]) -> MomentProof | Outside | None:
-    """None for a model to which the theory of moments does not apply, or adds nothing; Outside if it does not lift."""
+    """Return the strategy; None if it does not apply or adds nothing; an Unsupported if translation fails."""
     loaded, model, bounds = question.calls.loaded, question.calls.model, question.bounds
     if model.direct or defines(model, "joint") or bounds.channel == "rendezvous" or not defines(model, SIGNAL):
         return None
@@ -92,7 +95,7 @@ def moment_proof(question: Question, tick: Callable[[str], None]) -> MomentProof
 
 
 def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
-    """Whether in some random runs all copies leave in their send, and are delivered when they are received."""
+    """Test on a few random runs whether all copies leave in their send and are delivered on receipt."""
     for seed, larger in enumerate(sized_bounds(bounds, COMPARED[:4])):
         observed = Observed(loaded, Protocol(), larger)
         for event in random_events(observed, seed):

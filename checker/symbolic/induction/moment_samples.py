@@ -1,4 +1,4 @@
-"""Runs with the counters of `moments`: they give the samples, and the second check of the invariant."""
+"""Runs the Python model while maintaining the ghost counters, to sample states and to recheck a proved invariant."""
 
 from __future__ import annotations
 
@@ -30,15 +30,15 @@ from .samples import Samples, counts, sized_bounds, world_of
 from .tokens import SINGLE
 
 RUNS = (*COMPARED, *((3, 12), (4, 12)) * 5)
-"""The processes and the sends of each run; the later runs only give samples."""
+"""The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
 MORE_RUNS, FEW_SIGNALS = ((4, 20), (5, 20), (6, 20)) * 3, 40
-"""Further runs are taken, and their steps with signals compared, until there are so many such steps."""
+"""Further runs are taken, and their steps with signals compared, until there are MIN_SIGNAL_STEPS such steps."""
 MOST_SAMPLES = 400
 PACKETS, KNOWN, MESSAGES, ADDRESSED = symbols_at("now")
 
 
 class Counted(ObservedInTurns):
-    """A run with the functions of `moments`. `left` has, by its number, the moment at which each packet left."""
+    """A run with its ghost counters. `at_departure` maps each packet's number to the counters when it left."""
 
     transmitted: tuple[Transit, ...] = ()
     """The packets of the latest step."""
@@ -58,7 +58,7 @@ class Counted(ObservedInTurns):
         return number
 
     def take(self, event: Event) -> StepTaken:
-        """Take a step, and count its packets in the order of `MomentConditions`."""
+        """Take a step, and count its packets in the order that `GhostConditions` assumes."""
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
         p, is_send, state = event.process, isinstance(event, SendEvent), self.run.states[event.process]
         taken = Observed.take(self, event)
@@ -97,7 +97,7 @@ class Counted(ObservedInTurns):
         return self.left[transit.number][symbols_at("then")[0]].get(transit.packet[:2], 0) + 1
 
     def sample(self, p: int | None = None, transit: Transit | None = None) -> World:
-        """The world of a process, of a packet in transit, or of both."""
+        """Build the interpretation of a process, of a packet in transit, or of both."""
         run, more, variables = self.run, Tables(), {}
         copy = None
         if transit is not None:
@@ -124,7 +124,7 @@ class Counted(ObservedInTurns):
         return world
 
     def samples(self, processes: Iterable[int], transits: Iterable[Transit]) -> Iterator[tuple[str, World]]:
-        """The worlds of these processes and packets, and of the system, each with its holder."""
+        """Yield the interpretations of these processes and packets, and of the system, each with its holder."""
         yield from ((STATE, self.sample(p)) for p in processes)
         yield from ((CONTROL if one.sent else SIGNAL, self.sample(None, one)) for one in transits)
         if token := self.conditions.token:
@@ -136,7 +136,7 @@ class Counted(ObservedInTurns):
             yield SYSTEM, World(len(run.processes), [], {SINGLE: {(): tokens <= 1}}, {})
 
     def agrees(self, handler: Handler, p: int, about: Any, wanted: set[Result], samples: Samples) -> bool:
-        """Whether each step that Python gave is one of the formulas, with some turns before or after it."""
+        """Return whether the formulas allow each of Python's steps, with recursive calls before or after it."""
         turns = [one for one in self.protocol.handlers if one.name in (BEFOREHAND, AFTERWARDS)]
         if not turns or not wanted:
             return super().agrees(handler, p, about, wanted, samples)
@@ -165,9 +165,9 @@ class Counted(ObservedInTurns):
 def sample_moments(
     loaded: LoadedModel, conditions: MomentConditions, bounds: Bounds, tick: Callable[[str], None]
 ) -> Samples:
-    """Take the same random runs every time, with the load and the channels of `bounds`.
+    """Sample a fixed set of seeded random runs, with the load and the channels of `bounds`.
 
-    Raises Outside where the formulas differ from Python, and ModelError where the model fails.
+    Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
     """
     samples = Samples({holder: [] for holder in (STATE, CONTROL, SIGNAL, SYSTEM)})
     signals = 0

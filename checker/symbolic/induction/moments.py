@@ -1,8 +1,8 @@
-"""The theory of moments: counters of the whole system, now and when a packet in transit left its sender.
+"""Axioms of ghost counters: global counts that exist only in the proof, taken now and when a packet left its sender.
 
-It gives a meaning to numbers that no causal past explains: a count of the packets of a channel, signals included, or
-the place of a message among all that were sent. Like `clocks`, it describes a run up to its first violation of causal
-order. tests/proofs/test_moments.py holds every axiom, and the effect of every step, against random runs.
+They explain stored numbers that no causal past explains: a count of the packets on a channel, signals included, or a
+message's position among all messages sent. Like the base theory, this one describes a run up to its first violation of
+causal order. test_moments.py cross-checks every axiom, and the effect of every step, against random runs.
 """
 
 from __future__ import annotations
@@ -16,20 +16,20 @@ from ..lifting.terms import BOOL, INT, ONE, PROCESS, ZERO, Symbol, Term, and_, e
 from .clocks import d, k, larger, q, t, u, within
 
 BEHIND = Symbol("behind packet", (PROCESS, PROCESS, INT, PROCESS), INT)
-"""behind(q, d, u, k): how many messages of k are in the past of the u-th packet from q to d, its own message included.
+"""packet_past(q, d, u, k): how many messages of k are in the past of the u-th packet from q to d, including its own.
 
 Taking a signal adds nothing to a past. Beyond the last packet of a run the function keeps its last value.
 """
 TAKEN = Symbol("taken", (PROCESS, INT), BOOL)
 """taken(q, u): ME has taken the u-th packet that q transmitted to it."""
 IDLE = Symbol("between calls", (), BOOL)
-"""ME is not between two turns of a `while` loop."""
+"""ME is not between two iterations of a `while` loop."""
 KIND = Symbol("kind of signal", (), INT)
-"""Which of `Protocol.signals` a fact is about."""
+"""The index in `SymbolicProtocol.signals` of the kind of signal that a conjunct is about."""
 
 
 class Moment(NamedTuple):
-    """What has happened in the whole system up to some time."""
+    """The values of the ghost counters at one point in time."""
 
     packets: Callable[..., Term]
     """packets(q, d): how many copies and signals q has transmitted to d."""
@@ -41,15 +41,15 @@ class Moment(NamedTuple):
     """addressed(d): how many of these go to d."""
 
     def sent(self, k: Term) -> Term:
-        """How many messages k has sent."""
+        """Return the number of messages that k has sent."""
         return self.known(k, k)
 
     def after_packets(self, sender: Term, goes: Callable[[Term], Term]) -> Moment:
-        """After the sender has transmitted one packet to each process to which one `goes`."""
+        """Return the counters after the sender has transmitted one packet to each d for which `goes(d)` holds."""
         return self._replace(packets=lambda q, d: _one_more(and_(eq(q, sender), goes(d)), self.packets(q, d)))
 
     def after_send(self, sender: Term) -> Moment:
-        """After the sender has sent its message NUMBER, and transmitted the copies."""
+        """Return the counters after the sender has sent its message NUMBER and transmitted the copies."""
         return self.after_packets(sender, lambda d: DEST(sender, NUMBER, d))._replace(
             known=lambda q, k: ite(f.same((q, k), (sender, sender)), NUMBER, self.known(q, k)),
             messages=lambda: shifted(self.messages(), 1),
@@ -57,35 +57,35 @@ class Moment(NamedTuple):
         )
 
     def after_delivery(self) -> Moment:
-        """After ME has delivered message NUMBER of SENDER."""
+        """Return the counters after ME has delivered message NUMBER of SENDER."""
         old, theirs = self.known, THEN.after_send(SENDER).known
         return self._replace(known=lambda q, k: ite(eq(q, ME), larger(old(q, k), theirs(SENDER, k)), old(q, k)))
 
     def compared(self, relation: Callable[[Term, Term], Term], other: Moment) -> Iterator[Term]:
-        """That each counter has this relation to the same counter of another moment."""
+        """Yield formulas that put each counter in this relation to the same counter of another snapshot."""
         for symbol, ours, theirs in zip(symbols_at("now"), self, other, strict=True):
             yield forall(symbol.axes, relation(ours(*symbol.axes), theirs(*symbol.axes)))
 
     def same_messages(self, other: Moment) -> Iterator[Term]:
-        """That no message is sent between the two moments."""
+        """Yield formulas which say that no message is sent between the two snapshots."""
         yield eq(self.messages(), other.messages())
         yield forall([d], eq(self.addressed(d), other.addressed(d)))
         yield forall([k], eq(self.sent(k), other.sent(k)))
 
     def stamps(self, sender: Term, goes: Callable[[Term], Term]) -> Term:
-        """That the sender's latest packet to each process to which one `goes` has the sender's present past."""
+        """Return the formula "the sender's latest packet to each d with `goes(d)` has the sender's current past"."""
         return forall(
             [d, k], implies(goes(d), eq(BEHIND(sender, d, self.packets(sender, d), k), self.known(sender, k)))
         )
 
     def numbers(self, sender: Term) -> Iterator[Term]:
-        """That message NUMBER of the sender is the next one of the system."""
+        """Yield formulas which say that message NUMBER of the sender is the next message of the system."""
         yield eq(AMONG_ALL.place(sender, NUMBER), shifted(self.messages(), 1))
         is_next = eq(AMONG_ADDRESSED.place(sender, NUMBER, d), shifted(self.addressed(d), 1))
         yield forall([d], implies(DEST(sender, NUMBER, d), is_next))
 
     def axioms(self) -> Iterator[Term]:
-        """What is true at every moment."""
+        """Yield the axioms that hold of every snapshot."""
         yield from START.compared(le, self)
         yield forall([q, k], le(self.known(q, k), self.sent(k)))
         yield from AMONG_ALL.counts(self.messages(), within(t, self.sent(k)))
@@ -97,7 +97,7 @@ def _one_more(test: Term, count: Term) -> Term:
 
 
 class Numbering(NamedTuple):
-    """Messages in the order of their sends: k.t has `place(k, t)`, and the u-th is `sender(u)`.`number(u)`.
+    """Numbers messages in the order of their sends: k.t has `position(k, t)`; the u-th is `sender(u)`.`number(u)`.
 
     Where only the messages to one process are numbered, each function takes that process as its last argument.
     """
@@ -107,7 +107,7 @@ class Numbering(NamedTuple):
     number: Symbol
 
     def counts(self, count: Term, is_sent: Term, *to: Term) -> Iterator[Term]:
-        """That the messages k.t of which `is_sent` holds have the places from 1 to `count`."""
+        """Yield formulas which say that the messages k.t with `is_sent` have the positions 1 to `count`."""
         yield forall([k, t, *to], eq(is_sent, within(self.place(k, t, *to), count)))
         latest = self.place(self.sender(count, *to), self.number(count, *to), *to)
         yield forall(to, implies(le(ONE, count), eq(latest, count)))  # the instance of the next that Z3 needs most
@@ -116,7 +116,7 @@ class Numbering(NamedTuple):
         )
 
     def axioms(self, *to: Term) -> Iterator[Term]:
-        """Each message has a place of its own."""
+        """Yield the axioms that give each message a distinct position."""
         place = self.place(k, t, *to)
         yield forall([k, t, d], implies(DEST(k, t, d), le(ONE, place)))
         is_there = f.same((self.sender(place, *to), self.number(place, *to)), (k, t))
@@ -132,12 +132,12 @@ AMONG_ALL, AMONG_ADDRESSED = _numbering("among all"), _numbering("among addresse
 
 
 def symbols_at(time: str) -> list[Symbol]:
-    """The counters of a moment as unknown functions."""
+    """Return the uninterpreted functions for the ghost counters at a time: "now", "then" or "later"."""
     return [Symbol(f"{name} {time}", (PROCESS,) * n, INT) for name, n in zip(Moment._fields, (2, 2, 0, 1), strict=True)]
 
 
 def becoming(time: str, moment: Moment) -> dict[Symbol, Term]:
-    """The definitions that put `moment` in the place of NOW or THEN."""
+    """Return the definitions that substitute `snapshot` for NOW or THEN."""
     return {symbol: field(*symbol.axes) for symbol, field in zip(symbols_at(time), moment, strict=True)}
 
 
@@ -145,7 +145,7 @@ NOW, THEN, LATER = (Moment._make(symbols_at(time)) for time in ("now", "then", "
 """Before the step; just before SENDER transmitted the packet that ME is offered; after a step of another process."""
 START = Moment(*[lambda *_: ZERO] * 4)
 PLACE = shifted(THEN.packets(SENDER, ME), 1)
-"""The place of the offered packet in its channel."""
+"""The position of the offered packet in its channel."""
 EARLIER_DELIVERED = and_(
     forall([k, t], implies(and_(DEST(k, t, ME), le(t, THEN.sent(k))), le(t, NOW.known(ME, k)))),
     forall([k], implies(DEST(k, THEN.sent(k), ME), le(THEN.sent(k), NOW.known(ME, k)))),  # an instance that Z3 needs
@@ -160,7 +160,7 @@ ELSEWHERE = "a step of another process"
 
 
 def first_own_above(bound: Term, place: Term) -> Term:
-    """`place` is the least one above `bound` at which ME has a message among all, if there is one. Some place is."""
+    """Return the formula "`position` is the least global position above `bound` of a message of ME, if any"."""
 
     def is_own(u: Term) -> Term:
         return and_(within(u, NOW.messages()), f.lt(bound, u), eq(AMONG_ALL.sender(u), ME))
@@ -169,7 +169,7 @@ def first_own_above(bound: Term, place: Term) -> Term:
 
 
 def axioms(step: str) -> Iterator[Term]:
-    """What is true when a method of ME is called, or (ELSEWHERE) when another process takes a step."""
+    """Yield the axioms for a call of a method of ME, or for a step of another process (OTHER_PROCESS_STEP)."""
     yield forall([q, d, t, u, k], implies(le(t, u), le(BEHIND(q, d, t, k), BEHIND(q, d, u, k))))
     yield forall([q, d, u, k], implies(le(u, ZERO), eq(BEHIND(q, d, u, k), ZERO)))
     yield from (*AMONG_ALL.axioms(), *AMONG_ADDRESSED.axioms(d))

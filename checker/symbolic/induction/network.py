@@ -1,7 +1,8 @@
-"""The whole system of a model that is not direct, as functions: every process, every copy, the signals in transit.
+"""The network theory: the global state and the transition relation of a model with buffers, relays or signals.
 
-Like `clocks`, it describes a run up to its first violation of causal order. A copy is transmitted at most once, so a
-message and a receiver identify it. tests/proofs/test_network.py holds the transitions against real runs.
+Uninterpreted functions describe every process, every copy and the signals in transit; k.t is message t of process k.
+Like the base theory, this one describes a run up to its first violation of causal order. A copy is transmitted at most
+once, so a message and a receiver identify it. test_network.py cross-checks the transitions against real runs.
 """
 
 from __future__ import annotations
@@ -33,13 +34,13 @@ MORE = f.variable("more", BOOL)
 
 
 def of_all(symbol: Symbol) -> Symbol:
-    """A function of one state as one of every process; a function of one copy as one of every copy of the run."""
+    """Extend a function of one state to all processes, or a function of one copy to all copies of the run."""
     more = (PROCESS,) if symbol.name.startswith(STATE) else COPY
     return Symbol(f"all {symbol.name}", more + symbol.takes, symbol.sort)
 
 
 def in_system(term: Term) -> Term:
-    """A term about the state of ME and about THIS copy, in the functions of the whole system."""
+    """Rewrite a term about the state of ME and about THIS copy with the functions of the global state."""
     found = {symbols_of(STATE)[0]: KNOWN(ME, KNOWN.axes[0]), symbols_of(CONTROL)[0]: CLOCK(*THIS[:2], KNOWN.axes[0])}
     for symbol in term.symbols:
         if at := {STATE: (ME,), CONTROL: THIS}.get(symbol.name.partition(".")[0]):
@@ -48,32 +49,32 @@ def in_system(term: Term) -> Term:
 
 
 def signals(protocol: Protocol, kind: int) -> tuple[Symbol, Symbol]:
-    """Whether a signal of this kind is in transit, and whether several are, by sender, receiver and its numbers.
+    """Return the predicates "one" and "several signals of this kind are in transit", by sender, receiver and numbers.
 
-    The vectors and sets in a signal are not followed: the proof takes them to be arbitrary.
+    The vectors and sets in a signal are not tracked: the proof treats them as arbitrary.
     """
     takes = (PROCESS, PROCESS, *(key.sort for key in Entries(set, protocol.signals[kind]).keys().values()))
     return Symbol(f"one of kind {kind}", takes, BOOL), Symbol(f"several of kind {kind}", takes, BOOL)
 
 
 def sent(k: Term, t: Term, d: Term) -> Term:
-    """The application of k has sent k.t, and d is one of its destinations."""
+    """Return the formula "the application of k has sent k.t, and d is one of its destinations"."""
     return and_(le(t, KNOWN(k, k)), DEST(k, t, d))
 
 
 def delivered(k: Term, t: Term, d: Term) -> Term:
-    """k.t is delivered at d."""
+    """Return the formula "k.t is delivered at d"."""
     return and_(le(t, KNOWN(d, k)), DEST(k, t, d))
 
 
 def held(k: Term, t: Term, d: Term) -> Term:
-    """k.t has arrived at its destination d, and is not delivered there."""
+    """Return the formula "k.t has arrived at its destination d and is not yet delivered there"."""
     return and_(ARRIVED(k, t, d), DEST(k, t, d), not_(delivered(k, t, d)))
 
 
 IN_TRANSIT, HELD = and_(LEFT(*THIS), not_(ARRIVED(*THIS))), held(*THIS)
 DUE = forall([k, t], implies(and_(DEST(k, t, ME), le(t, OF_COPY.known(k))), le(t, OF_STATE.known(k))))
-"""The same as `clocks.DUE`, said of each message."""
+"""Causal order allows ME to deliver the copy. Unlike the base theory's formula, it quantifies over messages."""
 _BASICS = {
     "a process knows only messages that are sent": forall(
         [q, k], and_(le(f.ZERO, KNOWN(q, k)), le(KNOWN(q, k), KNOWN(k, k)))),
@@ -86,13 +87,13 @@ _BASICS = {
 
 
 def basics(protocol: Protocol) -> dict[str, Term]:
-    """Facts on which every condition may rely. Every proof shows that each step keeps them."""
+    """Return the invariants that every condition may assume. Every proof shows that each step preserves them."""
     is_sent = within(t, KNOWN(k, k)) if protocol.relays else sent(k, t, d)
     return {"a transmitted message is sent": forall([k, t, d], implies(LEFT(k, t, d), is_sent)), **_BASICS}
 
 
 def called(protocol: Protocol, handler: Handler) -> tuple[Term, ...]:
-    """What is true whenever the method is called."""
+    """Return the formulas that hold whenever the handler's method is called."""
     heads = tuple(choice.formula for choice in handler.choices)
     if handler.kind is not None:
         return (*heads, signals(protocol, handler.kind)[0](*taken_signal(protocol, handler.kind)))
@@ -100,14 +101,14 @@ def called(protocol: Protocol, handler: Handler) -> tuple[Term, ...]:
 
 
 def taken_signal(protocol: Protocol, kind: int) -> tuple[Term, ...]:
-    """The sender, the receiver and the numbers of the signal that ME takes."""
+    """Return the sender, the receiver and the numbers of the signal that ME receives."""
     sends = (x for handler in protocol.handlers for move in handler.moves for x in move.transmissions if x.kind == kind)
     return FROM, ME, *(cell.symbol() for cell in next(sends).cells if not cell.symbol.takes)
 
 
 @dataclass(eq=False)
 class Transition:
-    """A move of ME in the `case` that it `delivers` the message of THIS copy, or that it delivers nothing."""
+    """A move of ME, restricted to the `case` in which it `delivers` the message of THIS copy, or delivers nothing."""
 
     handler: Handler
     move: Move
@@ -115,7 +116,7 @@ class Transition:
     delivers: bool
 
     def after(self, protocol: Protocol) -> dict[Symbol, Term]:
-        """The functions of the system after the step, over those before it."""
+        """Define the global functions after the step in terms of those before it."""
         name, found = self.handler.name, dict[Symbol, Term]()
         for cell in self.move.cells:
             whole = of_all(cell.symbol)
@@ -157,7 +158,7 @@ class Transition:
 
     @property
     def carried(self) -> Iterator[tuple[Symbol, Term]]:
-        """That the functions of all copies have the transmitter and the single numbers of this step's copies."""
+        """Formulas that record the transmitter and the scalars of this step's copies in the global functions."""
         for one in (one for one in self.move.transmissions if one.kind is None):
             for symbol, value in [(BY, ME), *((of_all(c.symbol), c.value) for c in one.cells if not c.symbol.takes)]:
                 has = eq(symbol(one.origin, one.number, one.to), value)
@@ -165,7 +166,7 @@ class Transition:
 
 
 def transmitted(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[v.Branch]:
-    """The ways in which a move transmits the signal of a kind with this key, or (None) this copy."""
+    """Return the ways in which a move transmits the signal with this kind and key, or this copy if `kind` is None."""
     found = []
     for one in (one for one in move.transmissions if one.kind == kind):
         own = (one.number, one.to) if kind is None else (one.to, *(c.value for c in one.cells if not c.symbol.takes))
@@ -176,7 +177,7 @@ def transmitted(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[v.B
 
 
 def in_order(move: Move) -> Term:
-    """That the move transmits both copies of the axes of OLDER, and is known to transmit the first one first."""
+    """Return the formula "the move transmits both copies named by the axes of OLDER, provably in that order"."""
     *first, q, u, d = OLDER.axes
     firsts, seconds = transmitted(move, None, (*first, d)), transmitted(move, None, (q, u, d))
     return or_(*(
@@ -188,17 +189,17 @@ def in_order(move: Move) -> Term:
 
 
 def delivers_this(move: Move) -> Term:
-    """Whether the move delivers the message of THIS copy."""
+    """Return the formula "the move delivers the message of THIS copy"."""
     return or_(*(exists(b.bound, and_(b.test, f.same(b.item.items, THIS[:2]))) for b in move.deliveries))
 
 
 def delivers_any(move: Move) -> Term:
-    """Whether the move delivers a message."""
+    """Return the formula "the move delivers a message"."""
     return or_(*(exists(b.bound, b.test) for b in move.deliveries))
 
 
 def transitions(protocol: Protocol) -> Iterator[Transition]:
-    """Every step of the system is one of these, provided that `receive` delivers only the message of its packet."""
+    """Yield transitions that cover all steps, provided that `receive` delivers only its packet's message."""
     for handler in protocol.handlers:
         for move in handler.moves:
             for case, delivers in ((not_(delivers_any(move)), False), (delivers_this(move), True)):

@@ -1,4 +1,7 @@
-"""What Z3 must show about a model that is not direct. Each condition is about one step of the whole system."""
+"""Verification conditions for a model with buffers, relays or signals. Each is about one step of the global state.
+
+ME takes the step, THIS is the copy that it receives or delivers, and k.t is message t of process k.
+"""
 
 from __future__ import annotations
 
@@ -26,11 +29,11 @@ ONCE = "each copy of a message is transmitted only once, and not before the send
 OF_PACKET = "receive delivers no other message than that of its packet"
 HAS_ARRIVED = "a step delivers only a message that has arrived and is not yet delivered"
 NOT_ALONE = exists([d], not_(f.eq(d, ME)))
-"""A single process sends nothing."""
+"""There is a second process. This is safe to assume, because a single process sends nothing."""
 
 
 class NetworkConditions(Theory):
-    """The conditions of one protocol, for the load and the channels of `bounds`."""
+    """Generates the conditions of one protocol, for the load and the channels of `bounds`."""
 
     def __init__(self, protocol: Protocol, bounds: Bounds) -> None:
         super().__init__(bounds.dests)
@@ -50,7 +53,7 @@ class NetworkConditions(Theory):
         waiting = [loop for loop in protocol.loops if not loop_conditions.drains(loop)]
         loops += [self._at(*one) for loop in waiting for one in rest.stays_quiet(loop, self.steps)]
         self.quiet = [forall([ME], self.final(rest.is_quiet(loop))) for loop in waiting]
-        """What is true between calls, by the conditions `loops`."""
+        """Formulas that hold between calls: no waiting loop can iterate. The loop conditions prove them."""
         self.goals = {
             "CausalOrder": [*self._obligations(), *self._safety(), *map(loop_conditions.without_guard, basics)],
             "Integrity": [],
@@ -64,21 +67,21 @@ class NetworkConditions(Theory):
     def _in(
         self, handler: Handler, assumed: Sequence[Term], goal: Term, text: str, has_copy: bool = False
     ) -> Condition:
-        """A condition about any call of a method. `has_copy`: THIS copy has left, and ME has yet to deliver it."""
+        """Build a condition about any call of a method. `has_copy`: THIS copy has left, and ME has not delivered it."""
         given = (*network.called(self.protocol, handler), *assumed)
         return Condition(
             handler.name, handler.place, given, goal, text, has_copy, self.protocol.relays and handler.name == "receive"
         )
 
     def _at(self, step: Transition, assumed: Sequence[Term], goal: Term, text: str, due: bool = True) -> Condition:
-        """A condition about a step that is taken. It may rely on the obligations, and on what the channels promise."""
+        """Build a condition about a step that is taken. It may assume the side conditions and the channel's order."""
         given = [*(x for x in self.taken(step) if due or x is not network.DUE), *assumed]
         solution, _ = f.solve(step.move.bound, step.case)
         given = [f.substitute(one, solution) for one in given]
         return self._in(step.handler, given, f.substitute(goal, solution), text, step.delivers)
 
     def taken(self, step: Transition) -> Iterator[Term]:
-        """What is true when a step happens that does not violate causal order."""
+        """Yield the formulas that hold when a step is taken without violating causal order."""
         handler = step.handler
         yield from (step.case, *_addressed(step.move))
         yield from [HELD] * (handler.name != "receive") + [network.DUE] if step.delivers else ()
@@ -124,9 +127,9 @@ class NetworkConditions(Theory):
             yield self._in(internal, [network.DUE, HELD, *self.quiet], takes, NO_LONGER, has_copy=True)
 
     def _progress(self) -> Iterator[Condition]:
-        """Delivery in fair runs with finitely many sends.
+        """Yield the conditions for Delivery in fair runs with finitely many sends.
 
-        From some time on no copy is transmitted, received or delivered any more. Suppose that a copy is left, and take
+        From some time on no copy is transmitted, received or delivered any more. Suppose that a copy remains, and take
         one whose past is delivered everywhere. If it is in transit, it stays ready and so is received. Otherwise a
         signal is in transit or its holder can take an internal step. But signals die out, and each internal step
         transmits or delivers a copy, or is the last one. With relays, any copy in transit will do, provided that none
@@ -196,7 +199,7 @@ class NetworkConditions(Theory):
         return self.under_load(network.in_system(f.expand(term, self.originals)))
 
     def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
-        """What is given at the step, the goal, and the facts; all in the functions of the whole system."""
+        """Return the hypotheses of the step, the goal and the conjuncts, all over the global functions."""
         assert all(fact.holder in condition.holders for fact in facts)
         known = [f.substitute(fact.formula, {TO: ME}) for fact in facts]
         if isinstance(condition, loop_conditions.AboutAllCopies):
@@ -222,7 +225,7 @@ class NetworkConditions(Theory):
 
 
 def _in_case(case: Term, term: Term) -> Term:
-    """The term, simplified by the knowledge that `case` is true."""
+    """Simplify the term under the assumption that `case` is true."""
     done = {x: truth for part in f.conjuncts(case) for x, truth in ((part, f.TRUE), (not_(part), f.FALSE))}
 
     def visit(x: Term) -> Term:
@@ -234,14 +237,14 @@ def _in_case(case: Term, term: Term) -> Term:
 
 
 def _addressed(move: Move) -> Iterator[Term]:
-    """That a message which the move may transmit has a destination."""
+    """Yield formulas which say that each message that the move may transmit has a destination."""
     for one in move.transmissions:
         if one.kind is None and one.number is not NUMBER and one.number.free.keys().isdisjoint(one.branch.bound):
             yield implies(f.le(f.ONE, one.number), exists([d], DEST(ME, one.number, d)))
 
 
 def _copies_are_new(protocol: Protocol, handler: Handler, move: Move) -> Term:
-    """That the move transmits only messages that ME has at hand, and no copy for a second time."""
+    """Return the formula "the move transmits only messages that ME has, and no copy for a second time"."""
     ways = network.transmitted(move, None, (k, t, d))
     at_hand = and_(f.eq(k, ME), clocks.within(t, NUMBER if handler.name == "send" else KNOWN(ME, ME)))
     if not protocol.relays:
@@ -253,7 +256,7 @@ def _copies_are_new(protocol: Protocol, handler: Handler, move: Move) -> Term:
 
 
 def _die_out(takers: Sequence[Handler]) -> bool:
-    """Whether no signal causes another of its kind, not even through signals of other kinds."""
+    """Return whether no signal causes another of its kind, not even through signals of other kinds."""
     moves = {one.kind: [*one.moves, *(x for move in one.moves if move.then for x in move.then.moves)] for one in takers}
     caused = {kind: {x.kind for move in some for x in move.transmissions} for kind, some in moves.items()}
     try:

@@ -1,4 +1,8 @@
-"""Runs of a model that is not direct: its calls are compared with the formulas, and its global states are samples."""
+"""Runs a model with buffers, relays or signals, to sample global states and to test its translation into formulas.
+
+The formulas of each call are evaluated on concrete values and compared with the steps that the Python model returns. In
+a model with loops, each Python step must equal one move of the formulas followed by loop iterations.
+"""
 
 from __future__ import annotations
 
@@ -37,14 +41,14 @@ from .samples import Samples, counts, differing, numbers_in, sized_bounds, world
 
 COMPARED = ((2, 6), (3, 7), (4, 7), (3, 8), (5, 4), (6, 2))
 RUNS = (*COMPARED, *((3, 9), (4, 10), (4, 8)) * 14)
-"""The processes and the sends of each run; the later runs only give samples."""
+"""The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
 MOST_STEPS = 150
 ONE_BY_ONE = "let each step of `internal` handle one message, or use `precede check`"
 INSTEAD = dict.fromkeys((ONE_DELIVERY, OF_PACKET, ONE_TURN), ONE_BY_ONE)
 
 
 class _Overtaking(Run):
-    """A run in which a FIFO channel keeps the order of its copies only, which is all that a proof assumes."""
+    """A run in which FIFO channels order only copies, not signals. A proof assumes no more than that."""
 
     def _ahead_on_channel(self, transit: Transit) -> Transit | None:
         copies = [one for one in self.on_channel(*transit.packet[:2]) if one.sent and one.number < transit.number]
@@ -52,29 +56,29 @@ class _Overtaking(Run):
 
 
 class Observed:
-    """A run, with the functions of `network` for its current state. `history` has those that never change again."""
+    """A run with the concrete tables of the network theory. `history` has the entries that never change again."""
 
     between: tuple[Tables, ...] = ()
-    """States of the system within the latest step, where a subclass takes it in parts."""
+    """The intermediate global states of the latest step, if a subclass splits it into parts."""
 
     def __init__(self, loaded: LoadedModel, protocol: Protocol, bounds: Bounds, kind: type[Run] = Run) -> None:
         self.meets = bounds.channel == "rendezvous"
-        """A rendezvous is taken in parts: the send, and then all receipts."""
+        """A rendezvous is taken in parts: first the send, then all receipts."""
         bounds = replace(bounds, channel="unordered") if self.meets else bounds
         self.run, self.protocol, self.history = kind(ModelCalls(loaded, bounds), bounds), protocol, Tables()
 
     def copied(self) -> Self:
-        """The same state, to be continued in another way."""
+        """Return a copy of this state that can be continued independently."""
         other = copy(self)
         other.run = self.run.branch()
         return other
 
     def is_meeting(self) -> bool:
-        """Whether a rendezvous is under way, so that nobody sends."""
+        """Return whether a rendezvous is under way, so that no process may send."""
         return self.meets and any(transit.sent for transit in self.run.in_transit.values())
 
     def take(self, event: Event) -> StepTaken:
-        """Take a step. Raises Outside where it does something that `network` does not describe."""
+        """Take a step. Raises Unsupported if the network theory does not describe it."""
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
         p, old, new = event.process, self.history, defaultdict[f.Symbol, Any](dict)
         known, taken = counts(self.run.pasts[p]), self.run.take(event)
@@ -108,7 +112,7 @@ class Observed:
         return taken
 
     def handler(self, event: Event | None, transit: Transit | None) -> Handler:
-        """The handler that takes this packet, or else that of a send or an internal step."""
+        """Return the handler that receives this packet, or else that of a send or an internal step."""
         if transit is None or transit.sent:
             return self.protocol.handler(
                 "receive" if transit else "send" if isinstance(event, SendEvent) else "internal"
@@ -122,7 +126,7 @@ class Observed:
         return self.protocol.handler(SIGNAL, kinds[0])
 
     def tables(self) -> Tables:
-        """The functions of the whole system now."""
+        """Return the tables of the global functions in the current state."""
         run, found = self.run, dict(self.history)
         found[f.FIRST.data] = {(): 1}
         found[network.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in counts(past).items()}
@@ -137,9 +141,9 @@ class Observed:
         return found
 
     def world(self, p: int, about: Transit | Message | None, results: Any = ()) -> World:
-        """The world of one call at process p, with the packet that it is offered or the message that it sends.
+        """Build the interpretation of one call at process p; `about` is the offered packet or the message to send.
 
-        Quantifiers also try the numbers in `results`.
+        Quantifiers also range over the numbers in `results`.
         """
         run, sent, offered = self.run, about if isinstance(about, Message) else None, None
         more: Tables = {}
@@ -155,7 +159,7 @@ class Observed:
         return world
 
     def agrees(self, handler: Handler, p: int, about: Any, wanted: set[Result], samples: Samples) -> bool:
-        """Whether the formulas of a call give the steps that Python gave."""
+        """Return whether the formulas of a call give exactly the steps that Python gave."""
         return steps_of(self.protocol, handler, self.world(p, about, tuple(wanted)), samples) == wanted
 
 
@@ -168,20 +172,20 @@ def _require(holds: bool, text: str, place: tuple[str, int]) -> None:
 
 
 def situations(processes: int, states: Sequence[Tables]) -> Situations:
-    """Global states for `arrays`. Quantifiers try every number that is part of a key, and one more at each end."""
+    """Batch global states for evaluation. Quantifiers range over all numbers in keys, and one more at each end."""
     tables = {id(table): (symbol, table) for state in states for symbol, table in state.items()}.values()
     keys = {0} | {at[i] for s, table in tables for i, sort in enumerate(s.takes) if sort == INT for at in table}
     return Situations(processes, [min(keys) - 1, *sorted(keys), max(keys) + 1], states)
 
 
 def every_state(start: Observed, tick: Callable[[str], None]) -> Iterator[Situations]:
-    """All global states within the bound, level by level."""
+    """Yield all global states within the bound, one batch per breadth-first level."""
     for level in levels(start, tick):
         yield situations(start.run.bounds.processes, [one.tables() for one in level])
 
 
 def levels(start: AnyObserved, tick: Callable[[str], None]) -> Iterator[list[AnyObserved]]:
-    """A shortest run to each global state within the bound, level by level."""
+    """Yield a shortest run to each global state within the bound, one list per breadth-first level."""
     level, seen = [start], {start.run.global_state()}
     while level:
         yield level
@@ -197,7 +201,7 @@ def levels(start: AnyObserved, tick: Callable[[str], None]) -> Iterator[list[Any
 
 
 def random_events(observed: Observed, seed: int) -> Iterator[SendEvent | ReceiveEvent | InternalEvent]:
-    """The steps of a random run, which the caller takes. Some channels, and some kinds of steps, are slow in it."""
+    """Yield the events of a random run, for the caller to take. Some channels and kinds of steps are made slow."""
     run, chance, last = observed.run, Random(seed), 0
     speed = defaultdict[Any, float](lambda: chance.choice((0.05, 1, 1, 3)))
     haste, narrowness = chance.choice((0.3, 1, 3)), chance.choice((0, 2))
@@ -251,9 +255,9 @@ def sample_protocol(
     runs: Sequence[tuple[int, int]] = RUNS,
     observe: type[Observed] = Observed,
 ) -> Samples:
-    """Take the same random runs every time, with the load and the channels of `bounds`.
+    """Sample a fixed set of seeded random runs, with the load and the channels of `bounds`.
 
-    Raises Outside where the formulas differ from Python, and ModelError where the model fails.
+    Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
     """
     samples, states = Samples(), defaultdict[int, list[Tables]](list)
     for seed, larger in enumerate(sized_bounds(bounds, runs)):
@@ -282,7 +286,7 @@ def sample_protocol(
 
 
 def compare_calls(before: Observed, taken: StepTaken, p: int, samples: Samples) -> None:
-    """Compare the call that gave this step, and the calls at its process that give none."""
+    """Compare formulas and Python on the call that gave this step, and on the blocked calls of its process."""
     run, state = before.run, before.run.states[p]
     dests = taken.event.dests if isinstance(taken.event, SendEvent) else run.bounds.destination_sets(p)[-1]
     message = Message(p, run.locals[p].sent + 1, dests)
@@ -301,7 +305,7 @@ def compare_calls(before: Observed, taken: StepTaken, p: int, samples: Samples) 
 
 
 def disagreement(observed: Observed, handler: Handler, p: int, about: Any, wanted: set[Result]) -> Outside:
-    """The error for a call whose formulas differ from Python. Raises Outside if a broken obligation explains that."""
+    """Return the error for formulas that disagree with Python. Raises Unsupported if a side condition is false."""
     choose_heads(handler, world := observed.world(p, about, tuple(wanted)))
     for formula, text, place in handler.obligations:
         _require(world.value(f.forall([x for x in formula.free if x not in world.variables], formula)), text, place)
@@ -309,7 +313,7 @@ def disagreement(observed: Observed, handler: Handler, p: int, about: Any, wante
 
 
 def compare(observed: Observed, handler: Handler, p: int, about: Any, steps: Sequence[Step], samples: Samples) -> None:
-    """Hold the steps that Python gave against those of the formulas, but for the order of their signals."""
+    """Check that the formulas give the same steps as Python, ignoring the order of signals."""
     wanted = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
     in_order = all(may_transmit(handler, lambda: observed.world(p, about, tuple(wanted)), x.packets) for x in steps)
     if not in_order or not observed.agrees(handler, p, about, wanted, samples):

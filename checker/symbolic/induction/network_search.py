@@ -1,7 +1,8 @@
-"""The search for an invariant of a model that is not direct.
+"""The invariant search for a model with buffers, relays or signals, guided by small counterexamples.
 
-Thousands of clauses are true of the samples, too many for Z3. So each condition is first asked of a few processes and
-messages, and each counterexample there brings in the simplest clauses that exclude it. Z3 then gets the few that count.
+The candidates are the shortest clauses of each template family that no sample contradicts. There are thousands, too
+many for Z3. So each condition is first checked for a few processes and messages (a small scope), and each
+counterexample adds the simplest clauses that exclude it. Z3 then gets only the few clauses that matter.
 """
 
 from __future__ import annotations
@@ -24,16 +25,16 @@ from .network_conditions import NetworkConditions
 from .search import ATTEMPTS, Search
 
 SCOPES = ((3, range(4)), (4, range(-1, 4)))
-"""Processes and numbers. The second scope is asked where the facts that suffice in the first do not in general."""
+"""The processes and integers of each scope. The second is used if conjuncts suffice only in the first."""
 MOST_EXAMPLES = 60
-"""How many counterexamples to one condition are excluded, at most."""
+"""The maximum number of counterexamples to one condition that are excluded."""
 QUICK = 40_000
-"""Z3's work for a first attempt, with the facts that are in use already."""
+"""Z3's resource limit for a first attempt, with the conjuncts that are already in use."""
 ANYTHING = Fact(SYSTEM, f.TRUE, "")
 
 
 class NetworkSearch(Search):
-    """Proves goals about one protocol. Facts about one state or one copy are guessed only when a proof needs them."""
+    """Proves goals about one protocol. Candidates about one state or copy are generated only when needed."""
 
     def __init__(
         self, conditions: NetworkConditions, samples: Sequence[Situations], guesses: Callable[[], list[Guesses]],
@@ -55,7 +56,7 @@ class NetworkSearch(Search):
         self._costs: dict[Fact, float] = {}
 
     def gives_up(self) -> bool:
-        """Whether so much has failed that the search should end; a lost clause counts for little, as there are many."""
+        """Return whether too much has failed to continue. A dropped clause counts little, as there are many."""
         unanswered = sum(reply.follows is None and key[-1] >= ATTEMPTS[-1] for key, reply in self._replies.items())
         return 3 * unanswered + sum(1 if fact.holder == SYSTEM else 4 for fact in self.lost) >= 30 * self.effort
 
@@ -71,7 +72,7 @@ class NetworkSearch(Search):
         return found
 
     def _attempts(self, condition: Condition, candidates: list[Fact]) -> Iterator[tuple[Fact, ...] | None]:
-        """Ways to a proof, the cheapest first."""
+        """Yield the result of each way to prove the condition, cheapest first."""
         kept = condition.keeps
         if kept is None or kept.holder == SYSTEM:
             clauses = tuple(x for x in self._settled(condition) if x.holder == SYSTEM)
@@ -92,7 +93,7 @@ class NetworkSearch(Search):
             yield self._from(condition, local, ATTEMPTS)
 
     def _settled(self, condition: Condition) -> list[Fact]:
-        """The facts that other proofs use already."""
+        """Return the conjuncts that other proofs already use."""
         used = dict.fromkeys(x for facts in self._proofs.values() for x in facts)
         return [x for x in used if x not in self.lost and x.holder in condition.holders]
 
@@ -113,7 +114,7 @@ class NetworkSearch(Search):
         return None
 
     def _needed(self, scope: SmallScope, condition: Condition, local: Sequence[Fact]) -> tuple[Fact, ...] | None:
-        """A few facts with which the condition is true in the small scope; None if all candidates are not enough."""
+        """Return a few conjuncts that prove the condition in the small scope; None if all together do not."""
         usable = SYSTEM in condition.holders
 
         def enough(facts: Sequence[Fact]) -> list[Fact] | None:

@@ -1,4 +1,7 @@
-"""Templates for a model whose copies leave out what the sender knew at its last message to the same receiver."""
+"""Invariant templates for a model whose copies omit what the sender knew at its last message to the same receiver.
+
+A measure is a quantity that such a model tracks for each process, such as the count of its known messages.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +25,8 @@ MEASURES: dict[str, Callable[..., Term]] = {
 
 
 def facts(state: Shape, control: Shape, worlds: Mapping[str, Sequence[World]]) -> list[Fact]:
-    """The candidates that are true of the samples. There are none unless copies carry every change, and not all
-    else."""
+    """Return the candidates that hold in the samples. There are none unless copies carry every changed value and omit
+    some others."""
 
     def is_true(holder: str, formula: Term) -> bool:
         return all(world.value(formula) for world in worlds[holder])
@@ -39,13 +42,13 @@ def facts(state: Shape, control: Shape, worlds: Mapping[str, Sequence[World]]) -
 
 
 def _told(past: Cut, sender: Term, to: Term, k: Term) -> Term:
-    """How many messages of k the sender knew just after its last message to `to` in this past."""
+    """Return how many messages of k the sender knew just after its last message to `to` in this past."""
     last = past.latest(sender, to)
     return f.ite(f.or_(f.eq(k, sender), f.eq(last, f.ZERO)), last, larger(f.ZERO, CLOCK(sender, last, k)))
 
 
 def _carried(slot: Slot) -> Iterator[tuple[str, Term, Fact]]:
-    """A measure; that the slot has its value unless that is 0; and that it has the value if that has changed."""
+    """Yield (measure, "the slot holds it unless it is 0", candidate "the slot holds it if it has changed")."""
     axes, numbers = slot.axes(PROCESS), list(slot.axes(INT))
     if slot.present is not f.TRUE or (slot.symbol.sort, len(numbers)) not in ((BOOL, 1), (INT, 0)):
         return
@@ -62,7 +65,7 @@ def _carried(slot: Slot) -> Iterator[tuple[str, Term, Fact]]:
 
 
 def _stored(slot: Slot, words: str) -> Iterator[Fact]:
-    """That a slot remembers what each process was told, or what has changed since."""
+    """Yield candidates which say that a slot records what each process was last sent, or what has changed since."""
     axes, numbers = slot.axes(PROCESS), [slot.value] if slot.symbol.sort == INT else list(slot.axes(INT))
     for e, k, *rest in permutations(axes) if len(axes) in (2, 3) and slot.symbol.sort != PROCESS else ():
         d = rest[0] if rest else e

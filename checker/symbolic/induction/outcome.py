@@ -1,4 +1,4 @@
-"""The answer of `precede prove MODEL`, as text and as JSON."""
+"""The result of `precede prove MODEL`, and its rendering as text and as JSON."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is
 
 @dataclass
 class Outcome:
-    """What was found. `formats.THEOREM` says what the fields mean; `guessed` are the facts true of the sampled runs."""
+    """The result of a proof attempt; see `formats.THEOREM`. `guessed` are the candidates that held in the samples."""
 
     question: Question
     seeds: int
@@ -50,11 +50,11 @@ class Outcome:
     guessed: list[Fact] = field(default_factory=list)
     lost: dict[Fact, Condition] = field(default_factory=dict)
     uses: dict[Condition, tuple[Fact, ...]] = field(default_factory=dict)
-    """Each condition that was proved, with the facts that its proof uses."""
+    """Each proved condition, with the conjuncts that its proof uses."""
     notes: dict[str, str] = field(default_factory=dict)
-    """A sentence for each special word that facts may use."""
+    """An explanation of each special term that conjuncts may use."""
     lemmas: list[str] = field(default_factory=list)
-    """Further arguments that are left to paper."""
+    """Further arguments that are not mechanised."""
     queries: list[Query] = field(default_factory=list)
     """The verification conditions that `--smt2` writes."""
     long_runs: LongRuns | None = None
@@ -84,7 +84,7 @@ class Outcome:
 
     @property
     def global_sends(self) -> int:
-        """The sends of the runs in which facts about the whole system are judged again: plain Python explores them."""
+        """The bound on sends for rechecking global conjuncts. It is lower, because plain Python explores these runs."""
         return max(1, self.question.bounds.sends - 1)
 
     @property
@@ -108,24 +108,24 @@ class Outcome:
 
     @property
     def on_paper(self) -> list[str]:
-        """All that Z3 is not asked for: the arguments that are not mechanised, and the hypotheses."""
+        """Everything that Z3 does not check: the arguments that are not mechanised, and the hypotheses."""
         fair = FAIR if self.question.calls.model.direct else FAIR_STEPS
         return [FINITE, *self.lemmas, *[fair] * ("Delivery" in self.proved)] if self.proved else []
 
     @property
     def hypotheses(self) -> list[str]:
-        """What the theorem assumes about a run, besides its load and its channels."""
+        """The theorem's assumptions about a run, besides its load and its channels."""
         return [text for text in self.on_paper if text in (FAIR, FAIR_STEPS, RETURNS)]
 
     @property
     def explanation(self) -> str | None:
-        """What is wrong at the end of the counterexample, if there is one."""
+        """The description of the violation at the end of the counterexample, if there is one."""
         if self.long_runs and self.long_runs.violation:
             return str(self.long_runs.violation)
         return self.trace.violation.explanation if self.trace and self.trace.violation else None
 
     def lines(self) -> Iterator[str | Text]:
-        """The answer for people."""
+        """Yield the report for the terminal."""
         loaded, bounds = self.question.calls.loaded, self.question.bounds
         chosen = [f"{id}{letter}" for id, letter in loaded.readings.items()]
         about = [loaded.model.title, chosen and f"readings {' '.join(chosen)}"]
@@ -207,7 +207,7 @@ class Outcome:
             )
 
     def as_json(self) -> dict[str, Any]:
-        """The versioned JSON object of `precede prove MODEL --json`."""
+        """Return the versioned JSON object of `precede prove MODEL --json`."""
         loaded, outside, trace = self.question.calls.loaded, self.outside, self.trace
         return THEOREM.document(
             model=loaded.name,

@@ -23,7 +23,7 @@ ONCE = "an internal step that moves no message is not possible again until a mes
 
 
 class Kept(NamedTuple):
-    """When the step is taken, what is `assumed` implies the `goal`."""
+    """A condition: when the step is taken, `assumed` implies `goal`."""
 
     step: Transition
     assumed: list[Term]
@@ -32,7 +32,7 @@ class Kept(NamedTuple):
 
 
 def _heads(handler: Handler, formula: Term) -> tuple[list[Term], Term]:
-    """The variables for heads of queues on which the formula depends, and what pins them down."""
+    """Return the queue-head variables on which the formula depends, and the constraint that defines them."""
     names, pinned = list[Term](), f.TRUE
     for choice in reversed(handler.choices):
         if any(x in formula.free or x in pinned.free for x in choice.names):
@@ -41,19 +41,19 @@ def _heads(handler: Handler, formula: Term) -> tuple[list[Term], Term]:
 
 
 def _known(handler: Handler, formula: Term) -> Term:
-    """The formula as a hypothesis, which also says that the heads exist."""
+    """Return the formula as a hypothesis, which also asserts that the queue heads exist."""
     names, pinned = _heads(handler, formula)
     return exists(names, and_(pinned, formula))
 
 
 def _after(step: Transition, handler: Handler, formula: Term) -> Term:
-    """The formula as a goal, about the state after the step."""
+    """Return the formula as a goal about the state after the step."""
     names, pinned = _heads(handler, formula)
     return f.expand(forall(names, implies(pinned, formula)), {cell.symbol: cell.value for cell in step.move.cells})
 
 
 def _quiet(loop: Handler, unless: Iterable[Term] | None = None) -> Term:
-    """That the loop would end at once, whatever a call gives to it; `unless` the call gives these values."""
+    """Return the formula "the loop ends at once for all arguments of a call, except the values `unless`"."""
     names = {OUTER[x]: f.fresh(x.sort) for x in given_by_call(loop)}
     goes_on = or_(*(exists([x for x in m.bound if x not in names], m.guard) for m in loop.moves if m.then))
     is_running = f.FALSE if unless is None else f.same(list(names.values()), list(unless))
@@ -61,12 +61,12 @@ def _quiet(loop: Handler, unless: Iterable[Term] | None = None) -> Term:
 
 
 def is_quiet(loop: Handler) -> Term:
-    """That the loop could not take a turn at ME."""
+    """Return the formula "the loop cannot iterate at ME"."""
     return _known(loop, _quiet(loop))
 
 
 def stays_quiet(loop: Handler, steps: Iterable[Transition]) -> Iterator[Kept]:
-    """The induction which shows `is_quiet` between calls."""
+    """Yield the induction steps which show that the loop `is_blocked` between calls."""
     for step in steps:
         own = [OUTER[x] if step.handler is loop else x for x in given_by_call(loop)]
         before, after = (_quiet(loop, own if one is loop else None) for one in (step.handler, step.move.then))
@@ -75,12 +75,12 @@ def stays_quiet(loop: Handler, steps: Iterable[Transition]) -> Iterator[Kept]:
 
 
 def has_timer(protocol: Protocol) -> bool:
-    """Whether `internal` has a step that never transmits or delivers a message."""
+    """Return whether `internal` has a step that never transmits or delivers a message."""
     return any(moves_message(move) is f.FALSE for move in protocol.handler("internal").moves)
 
 
 def timer_stops(protocol: Protocol, steps: Iterable[Transition]) -> Iterator[Kept]:
-    """That each process takes at most one internal step after the last message has moved."""
+    """Yield conditions which show that each process takes at most one internal step after the last message moves."""
     internal = protocol.handler("internal")
     for step in steps:
         if not step.delivers and step.handler.name not in ("start", "send", "receive"):
@@ -90,7 +90,7 @@ def timer_stops(protocol: Protocol, steps: Iterable[Transition]) -> Iterator[Kep
 
 
 def takes_signal(protocol: Protocol, handler: Handler) -> Term:
-    """That a signal is in transit which ME takes by this handler; false if that depends on its vectors or sets."""
+    """Return the formula "this handler of ME accepts a signal in transit"; false if its vectors or sets matter."""
     assert handler.kind is not None
     key = network.taken_signal(protocol, handler.kind)
     numbers = {x.data: f.fresh(x.sort) for x in key[2:]}

@@ -1,4 +1,7 @@
-"""Random runs of the Python model. Each call is compared with the formulas; states and copies are kept as samples."""
+"""Random runs of a direct Python model. They test its translation into formulas, and sample states and copies.
+
+Each sample is a finite interpretation: concrete tables for the functions of the theory, used to filter candidates.
+"""
 
 from __future__ import annotations
 
@@ -29,16 +32,16 @@ from .clocks import AMOUNT, CLOCK, LATEST, symbols_of
 
 COMPARED = ((2, 6), *((3, 9), (4, 10)) * 4, (5, 10), (6, 8))
 RUNS = (*COMPARED, *((3, 14), (4, 16), (4, 16)) * 6)
-"""The processes and the sends of each run; the later runs only give samples."""
+"""The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
 
 
 def world_of(
     algorithm: Algorithm | Protocol, processes: int, state: tuple[int, Any, Past] | None = None,
     copy: tuple[Packet, Past] | None = None, sent: Message | None = None, results: Tables | None = None,
 ) -> World:  # fmt: skip
-    """The world of a process with its state and past, of a copy with the past before its send, or of both.
+    """Build the interpretation of a process with its state and past, of a copy with the past of its send, or both.
 
-    `sent` is a message that the process is about to send; quantifiers also try the numbers in the tables `results`.
+    `sent` is a message that the process is about to send. Quantifiers also range over the numbers in `results`.
     """
     everyone = range(1, processes + 1)
     tables: Tables = {DEST: {}, CLOCK: {}, LATEST: {}, AMOUNT: {}}
@@ -70,7 +73,7 @@ def world_of(
 
 
 def _cut(holder: str, past: Past, owner: int) -> Tables:
-    """The counters of `clocks.Cut` for a past of the process `owner`, from their definitions."""
+    """Compute the counters of `SymbolicPast` from their definitions, for a past of the process `owner`."""
     known = counts(past)
     seen: dict[tuple[int, ...], int] = {(k, d): t for (k,), t in known.items() for d in (k, owner)}
     covered: dict[tuple[int, ...], int] = {}
@@ -86,12 +89,12 @@ def _cut(holder: str, past: Past, owner: int) -> Tables:
 
 @lru_cache(maxsize=4096)
 def counts(past: Past) -> dict[tuple[int, ...], int]:
-    """How many messages of each process are in a past."""
+    """Count the messages of each process in a past."""
     return {(k,): t for k, t in sorted(one.id for one in past.sent)}
 
 
 def numbers_in(tables: Tables) -> set[int]:
-    """The integers among the arguments and the values of functions."""
+    """Return the integers among the arguments and the values of the tables."""
     found: set[int] = set()
     for symbol, table in tables.items():
         found.update(table.values() if symbol.sort == INT else ())
@@ -101,8 +104,8 @@ def numbers_in(tables: Tables) -> set[int]:
 
 @dataclass
 class Samples:
-    """The `worlds` of states and of copies; how many `calls` and `values` were compared; and the first run that
-    violates each property, with its bounds."""
+    """The sampled `interpretations` of states and copies, the numbers of `calls` and `values` compared with Python, and
+    the first run that violates each property, with its bounds."""
 
     worlds: dict[str, list[World]] = field(default_factory=lambda: {STATE: [], CONTROL: []})
     systems: list[Situations] = field(default_factory=list)
@@ -134,9 +137,9 @@ def sample(
     tick: Callable[[str], None],
     world: Callable[..., World] = world_of,
 ) -> Samples:
-    """Take the same random runs every time, with the load and the channels of `bounds`; `world` makes the samples.
+    """Sample a fixed set of seeded runs with the load and channels of `bounds`; `interpret` builds each sample.
 
-    Raises Outside where the formulas differ from Python, and ModelError where the model fails.
+    Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
     """
     samples = Samples()
     take_walks(loaded, bounds, tick, lambda run, seed: Walk(run, algorithm, samples, seed, world))
@@ -144,7 +147,7 @@ def sample(
 
 
 def differing(method: str, state: Any) -> Outside:
-    """The error for formulas that do not give Python's answer."""
+    """Return the error for formulas that disagree with the Python model."""
     return Outside(
         f"the formulas made of {method} differ from Python's answer for the state {state!r}",
         "this is a fault of precede: please report it, and write the method in another way meanwhile",
@@ -171,7 +174,7 @@ class Walk:
         return p, self.run.states[p], self.run.pasts[p]
 
     def step(self) -> bool:
-        """Take a random step; False at the end of the run."""
+        """Take a random step; return False at the end of the run."""
         run, chance, algorithm = self.run, self.chance, self.algorithm
         receives: Any = run.enabled_receives()
         send = self._send() if chance.random() < 1 / (1 + len(receives) * self.haste) else None
@@ -198,7 +201,7 @@ class Walk:
         return True
 
     def _send(self) -> SendEvent | None:
-        """A random send that the model allows. The process that acted last is preferred, for long causal chains."""
+        """Choose a random send that the model allows. Prefer the process that acted last, for long causal chains."""
         run, last = self.run, self.schedule[-1].process if self.schedule else 0
         if sum(isinstance(event, SendEvent) for event in self.schedule) == run.bounds.sends:
             return None
@@ -214,7 +217,7 @@ class Walk:
         return None
 
     def _compare(self, action: Action, p: int, steps: tuple[Step, ...], **about: Any) -> None:
-        """Hold what Python answered against the formulas of the action."""
+        """Check that the formulas of the action give the same steps as the Python model."""
         if not self.compares:
             return
         algorithm, results = self.algorithm, Tables()

@@ -1,7 +1,7 @@
-"""The search for an invariant: from a goal back to the facts that its proof uses, and to those that theirs use.
+"""Searches for an inductive invariant, working back from the goals to the conjuncts that their proofs use.
 
-A fact that a step does not keep is given up, and weaker candidates take its place. This is the Houdini algorithm of
-Flanagan and Leino, restricted to the facts that are needed.
+A candidate that some step does not preserve is dropped, and weaker candidates replace it. This is the Houdini algorithm
+of Flanagan and Leino, restricted to the conjuncts that are needed.
 """
 
 from __future__ import annotations
@@ -16,18 +16,18 @@ from .conditions import Condition, Theory
 from .guesses import Fact, Guesses
 
 ATTEMPTS = (100_000, 300_000, 1_000_000, 2_000_000)
-"""Z3's work for each attempt at a condition; each has another seed."""
+"""Z3's resource limit for each successive attempt at a condition. Each attempt uses another seed."""
 MOST_MISSED = 10
-"""How many seeds may run out of work for each seed that must prove a condition again."""
+"""How many seeds may hit the resource limit for each seed that must confirm a condition."""
 MOST_LOST = 10
-"""After so many facts are lost, the search gives up."""
+"""The search gives up after dropping this many candidates."""
 
 
 @dataclass
 class Argument:
-    """`facts` is an inductive invariant that implies the goals, unless a condition has `failed`.
+    """`conjuncts` form an inductive invariant that implies the goals, unless a condition has `failed`.
 
-    `uses` has each condition with the facts that its proof uses.
+    `uses` maps each condition to the conjuncts that its proof uses.
     """
 
     facts: list[Fact] = field(default_factory=list)
@@ -36,7 +36,7 @@ class Argument:
 
 
 class Search:
-    """Proves goals about one algorithm. `lost` has the facts that were given up, each with the step that lost it.
+    """Proves goals about one algorithm. `dropped` maps each abandoned candidate to the condition that failed.
 
     `effort` multiplies all limits. Every method raises TimeoutError after the `deadline`, a `time.monotonic()`.
     """
@@ -50,23 +50,23 @@ class Search:
         self.lost: dict[Fact, Condition] = {}
         self.hard: set[Condition] = set()
         self.confirmed: dict[Condition, tuple[Fact, ...]] = {}
-        """The conditions that `unconfirmed` has proved again, each with the facts that Z3 was given."""
+        """The conditions that `recheck` has proved again, each with the conjuncts that Z3 was given."""
         self._keeping = cache(conditions.keeping)
         self._proofs: dict[Condition, tuple[Fact, ...]] = {}
         self._replies: dict[tuple[Condition, tuple[Fact, ...], int, int], Reply] = {}
 
     def candidates(self) -> list[Fact]:
-        """The strongest facts that are true of the samples and not lost."""
+        """Return the strongest candidates that hold in the samples and have not been dropped."""
         lost: set[Term] = {fact.template or fact.formula for fact in self.lost}
         guessed = [fact for one in self.guesses for fact in one.strongest(lost)]
         return [*guessed, *(hint for hint in self.hints if hint not in self.lost)]
 
     def gives_up(self) -> bool:
-        """Whether so many facts are lost that the search should end."""
+        """Return whether so many candidates have been dropped that the search should end."""
         return len(self.lost) >= MOST_LOST * self.effort
 
     def argue(self, goals: Sequence[Condition], wanted: Sequence[Fact] = ()) -> Argument:
-        """Look for an invariant that has the `wanted` facts and implies the goals."""
+        """Look for an inductive invariant that contains the `wanted` conjuncts and implies the goals."""
         while True:
             found, candidates = Argument(list(wanted)), list(dict.fromkeys([*self.candidates(), *wanted]))
             todo: list[tuple[Fact | None, Condition]] = [(None, goal) for goal in goals]
@@ -105,7 +105,7 @@ class Search:
         return None
 
     def _fewer(self, condition: Condition, used: tuple[Fact, ...]) -> tuple[Fact, ...]:
-        """Leave out the facts that Z3 used without need: each would have to be proved, and read."""
+        """Remove the conjuncts that Z3 used without need: each would have to be proved, and read by the user."""
         settled = {fact for facts in self._proofs.values() for fact in facts}
         for fact in reversed(used):
             if fact in used and fact not in settled:
@@ -115,7 +115,7 @@ class Search:
         return used
 
     def is_vacuous(self, facts: Sequence[Fact]) -> bool:
-        """Whether Z3 derives from the axioms and these facts that nothing is ever sent, or delivered."""
+        """Return whether Z3 derives from the axioms and these conjuncts that nothing is ever sent, or delivered."""
 
         def follows(one: Condition) -> bool | None:
             return self._ask(one, tuple(dict.fromkeys(x for x in facts if x.holder in one.holders)), 0, ATTEMPTS[0])[0]
@@ -131,10 +131,10 @@ class Search:
         return self._replies[key]
 
     def unconfirmed(self, argument: Argument, goals: Sequence[Condition], seeds: int) -> Condition | None:
-        """Decide the whole proof again, from its facts alone and with new seeds; the first condition that fails.
+        """Prove everything again from the final conjuncts with new seeds; return the first failing condition, or None.
 
-        So a fault of `argue` proves nothing. Each condition must be proved with so many different `seeds`. A seed with
-        which Z3 runs out of work is replaced by another, and the condition is noted in `hard`.
+        So a bug in `find_invariant` cannot yield a false proof. Each condition must be proved with `seeds` different
+        seeds. A seed with which Z3 hits its resource limit is replaced, and the condition is added to `hard`.
         """
         for condition in (*goals, *(one for fact in argument.facts for one in self._keeping(fact))):
             usable = tuple(fact for fact in argument.facts if fact.holder in condition.holders)

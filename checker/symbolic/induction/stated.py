@@ -1,4 +1,7 @@
-"""Facts that the user states in Python: a property or a hint, and what a model says its information asserts."""
+"""Translates statements written in Python into conjuncts: a user's properties and hints, and a model's Minimality.
+
+A *fact* ((k, t), d) is a piece of control information which says that message t of k must still reach d.
+"""
 
 from __future__ import annotations
 
@@ -48,16 +51,16 @@ DELIVERIES = v.Opaque("the past of a message")
 
 
 def facts_where(test: Callable[[Term, Term, Term], Term]) -> Many:
-    """The set of all ((k, t), d) that pass a test."""
+    """Return the symbolic set of all ((k, t), d) that satisfy a test."""
     k, t, d = f.fresh(PROCESS), f.fresh(INT), f.fresh(PROCESS)
     return Many(frozenset, (Branch((k, t, d), test(k, t, d), v.pair(v.pair(RANK(k), t), RANK(d))),))
 
 
 class WithPasts(Interpreter):
-    """An interpreter that also understands the `past` of a property."""
+    """A symbolic interpreter that also supports the `past` argument of a property."""
 
     def past(self, holder: str) -> Row:
-        """The past of a state, or of a copy."""
+        """Return the symbolic past of a state, or of a copy."""
         return Row(Past, (holder, v.vector(tuple, CUTS[holder].known)))
 
     def _value(self, node: ast.expr) -> Value:
@@ -65,7 +68,7 @@ class WithPasts(Interpreter):
         return Row(Past, (*found.items[:2], DELIVERIES)) if v.is_a(found, Past) and not found.items[0] else found
 
     def attribute(self, owner: Value, name: str) -> Value:
-        """owner.name."""
+        """Evaluate `owner.name`."""
         if not v.is_a(owner, Past):
             return super().attribute(owner, name)
         holder, counts, *_ = owner.items
@@ -81,7 +84,7 @@ class WithPasts(Interpreter):
         raise Outside(f"{name} of this past is read", "use sent, delivered, to, delivered_at and required of `past`")
 
     def method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """value.name(*args, **keywords)."""
+        """Evaluate `value.name(*args, **keywords)`."""
         if not v.is_a(value, Past) or keywords or len(args) != (name != "required"):
             return super().method(value, name, args, keywords)
         holder, counts, *_ = value.items
@@ -93,13 +96,13 @@ class WithPasts(Interpreter):
         return Many(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))
 
     def fact(self, holder: str, formula: Term, text: str) -> Fact:
-        """The fact that the formula is true, and that the code from which it was made raises no error."""
+        """Return the conjunct "the formula is true, and the code that it came from raises no error"."""
         whole = f.and_(formula, *(one.formula for one in self.obligations))
         return Fact(holder, f.forall([x for x in whole.free if x not in (ME, SENDER, NUMBER, TO)], whole), text)
 
 
 def fact_of(wanted: UserProperty, model: Model, algorithm: Algorithm | Protocol, run: WithPasts | None = None) -> Fact:
-    """A property of states or of packets as a formula. Raises Outside."""
+    """Translate a property of states or of packets into a conjunct. Raises Unsupported."""
     holder, run = STATE if wanted.kind == "state" else CONTROL, run or WithPasts()
     given = {
         "model": model, "process": RANK(ME), "state": generic(algorithm.state, STATE),
@@ -120,7 +123,7 @@ def fact_of(wanted: UserProperty, model: Model, algorithm: Algorithm | Protocol,
 
 
 def minimality(model: Model, algorithm: Algorithm | Protocol) -> list[Fact]:
-    """That states and copies assert exactly the required facts. Raises Outside."""
+    """Return the conjuncts "states and copies assert exactly the required facts". Raises Unsupported."""
     found = []
     for holder, name, argument, required in (
         (STATE, "state_facts", generic(algorithm.state, STATE), OF_STATE.required),

@@ -1,4 +1,8 @@
-"""From a question about a model to one of four answers: proved, violated, open, or outside the subset."""
+"""Drives the proof of a model for any number of processes. The verdict is proved, violated, open or unsupported.
+
+It model-checks a small bound, then tries each strategy: sample runs, infer an invariant, recheck it without Z3, and
+test the result in long runs. If no proof is found, it searches larger runs for a counterexample.
+"""
 
 from __future__ import annotations
 
@@ -38,14 +42,14 @@ from .weak_search import needs_order
 
 PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 SOUGHT = ((3, 12), (4, 8), (6, 8))
-"""The processes and sends among which a violation is sought when no proof is found."""
+"""The numbers of processes and sends at which a counterexample is searched for when no proof is found."""
 SOUGHT_RUNS = 60
 FIRST_STATES = 100_000
-"""Signals can make the states very many. More than these are explored only of a model that is within the subset."""
+"""Signals can blow up the state space. More states are explored only if the model can be translated."""
 
 
 def hints_of(question: Question, given: Sequence[Any]) -> list[UserProperty]:
-    """The hints that functions, or names such as file.py:function, stand for. Raises UsageError for other names."""
+    """Load hints given as functions or as names such as file.py:function. Raises UsageError for other names."""
     found = []
     calls = question.calls
     for hint in select_properties(given, calls.model, calls.loaded.name, beside=question.properties) if given else ():
@@ -59,12 +63,12 @@ def prove_model(
     question: Question, hints: Sequence[UserProperty] = (), *, seeds: int = 3, effort: int = 1,
     seconds: float | None = None, on_text: Callable[[str], None] = lambda text: None,
 ) -> Outcome:  # fmt: skip
-    """Prove CausalOrder and the question's properties for any number of processes and messages.
+    """Prove CausalOrder and the problem's properties for any number of processes and messages.
 
-    CausalOrder is left out where the model does not claim it and the question names other properties.
-    The question's bound is that of the explorations before and after the proof. `hints` are further candidates for the
-    invariant. `effort` multiplies the work that Z3 may do. After `seconds`, or at Ctrl-C, the outcome is open.
-    Raises UsageError for assumptions or properties that no proof covers, and the errors of a model or a property.
+    CausalOrder is left out if the model does not claim it and the problem names other properties. The problem's bound
+    applies to the explorations before and after the proof. `hints` are further candidates for the invariant. `effort`
+    multiplies Z3's resource limits. After `seconds`, or at Ctrl-C, the outcome is open. Raises UsageError for
+    assumptions or properties that no proof covers, and the errors of a model or a property.
     """
     bounds = question.bounds
     if any(bounds.faults) or bounds.self_addressed != "forbidden" or bounds.groups or question.scenario:
@@ -164,7 +168,7 @@ class _Attempt:
             self.outcome.sending = sending._replace(blocked=True, explanation=explanation)
 
     def _follow(self, way: Approach[Any] | Outside) -> None:
-        """Sample, search and check again."""
+        """Sample runs, search for an invariant, and check it again."""
         try:
             if isinstance(way, Outside):
                 raise way
@@ -176,7 +180,7 @@ class _Attempt:
             self.outcome.outside = error
 
     def _are_correct(self, samples: Samples) -> bool:
-        """Note what the random runs have shown; False if one of them violates a property."""
+        """Record the statistics of the random runs; return False if one of them violates a property."""
         outcome = self.outcome
         outcome.calls, outcome.values = samples.calls, samples.values
         for name, (bounds, schedule) in samples.violations.items():
@@ -188,7 +192,7 @@ class _Attempt:
         return True
 
     def _induction(self, way: Approach[Any], samples: Samples) -> tuple[list[str], list[Fact]]:
-        """The properties that Z3 proves, and the invariant of all of them."""
+        """Search for the invariant; return the properties that Z3 proves, and their joint invariant."""
         outcome, model = self.outcome, self.loaded.model
         own = [p for p in (*self.question.properties, *self.hints) if not isinstance(p, str)]
         wanted = {p.name: [way.fact_of(p)] for p in own}
@@ -224,7 +228,7 @@ class _Attempt:
         return proved, sorted(set(facts), key=order.index)
 
     def _holds_when_explored(self, way: Approach[Any], facts: list[Fact]) -> bool:
-        """Judge the invariant on the Python model, in every run within the bound, without Z3 and the lifted steps."""
+        """Evaluate the invariant on the Python model in every run within the bound, without Z3 or the translation."""
 
         def holds(holder: str, **about: Any) -> bool:
             worlds = way.worlds(**about)
@@ -261,7 +265,7 @@ class _Attempt:
         return runs.violation is None
 
     def _seek(self) -> None:
-        """Look for a violation of what is open, in larger runs."""
+        """Search larger runs for a violation of the properties that are still open."""
         outcome = self.outcome
         settled = [*outcome.proved, *([] if self.question.calls.has_facts() else ["Minimality"])]
         left = tuple(p for p, name in zip(self.question.properties, outcome.names, strict=True) if name not in settled)

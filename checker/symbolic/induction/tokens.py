@@ -1,7 +1,7 @@
-"""Tokens: a process may send only while it has the token, and signals hand the token on.
+"""Recognises token-passing models: a process may send only while it holds the token, and signals pass the token on.
 
-If there is at most one token, no message is sent while it travels, and only its holder sends. So what the token
-carries can describe all messages of the system.
+If there is at most one token, no message is sent while it travels, and only its holder sends. So the data on the token
+can describe all messages of the system.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ SINGLE = Symbol("at most one token", (), BOOL)
 
 
 class Token(NamedTuple):
-    """ME has the token if its state satisfies `held`, which `text` puts into words. Signals of the `kinds` carry it."""
+    """ME has the token if its state satisfies `held`, which `text` describes. Signals of the `kinds` carry it."""
 
     held: Term
     text: str
@@ -33,11 +33,11 @@ class Token(NamedTuple):
 
     @property
     def fact(self) -> Fact:
-        """That there is at most one token."""
+        """The conjunct "there is at most one token"."""
         return Fact(SYSTEM, SINGLE(), f"there is at most one token: in a signal, or at a process where {self.text}")
 
     def is_conserved(self, handler: Handler, move: Move) -> Term:
-        """That at most one process starts with the token, or that a move leaves no more tokens than it finds."""
+        """Return the formula "at most one process starts with the token", or "this move creates no token"."""
         kept = _after(self.held, move)
         if handler.name == "start":
             other = f.fresh(f.PROCESS)
@@ -48,7 +48,7 @@ class Token(NamedTuple):
         return and_(not_(v.several(left)), implies(or_(*(exists(b.bound, b.test) for b in left)), found))
 
     def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
-        """What follows at a step if there is at most one token; `kind` is that of the signal that ME takes."""
+        """Yield the consequences of uniqueness at a step; `kind` is that of the signal that ME receives."""
         if step == ELSEWHERE:
             yield from (implies(self.held, same) for same in NOW.same_messages(LATER))
         if kind in self.kinds:
@@ -60,7 +60,7 @@ def _after(test: Term, move: Move) -> Term:
 
 
 def token_of(protocol: Protocol) -> Token | None:
-    """A test of the state that every send passes, that at most one process passes at first, and that signals set."""
+    """Find a state predicate that every send needs, that at most one process has at first, and that signals set."""
     start, enabled = protocol.handler("start"), protocol.handler("send").enabled
     for held, text in _tests(protocol, enabled):
         if valid(implies(enabled, held)):

@@ -1,4 +1,7 @@
-"""What Z3 must show of a direct model that keeps a weaker order than causal order."""
+"""Verification conditions for a direct model that guarantees an order weaker than causal order.
+
+The proof follows a `Plan`, which says for which messages a copy waits. ME takes the step; k.t is message t of k.
+"""
 
 from __future__ import annotations
 
@@ -22,14 +25,14 @@ WAITS: dict[str, w.Function] = {
     "the messages up to those that its sender had delivered": lambda k: COPY.past.seen(k, SENDER),
     AWAITED: COPY.awaited.known,
 }
-"""For how many messages of k a copy may wait. None of these counts falls from one message of a sender to the next."""
+"""For each rule, how many messages of k a copy waits for. No count falls from a sender's message to its next."""
 
 
 class Plan(NamedTuple):
-    """How the proof goes. Random runs suggest it; a wrong plan leaves a condition unproved.
+    """The structure of a proof. Random runs suggest it; a wrong plan only leaves a condition unproved.
 
-    `in_order` says why a process delivers the messages of a sender in their order: the `guard` sees to it, or the
-    `channel`; it is empty if they may overtake each other. `waits` is a key of WAITS or empty, and needs `in_order`.
+    `in_order` says what enforces FIFO delivery per sender: the `guard` or the `channel`; it is empty if messages may
+    overtake each other. `waits` is a key of WAIT_RULES or empty, and requires `in_order`.
     """
 
     in_order: str = ""
@@ -38,8 +41,8 @@ class Plan(NamedTuple):
 
 
 class WeakConditions(Theory):
-    """The conditions for the properties `names`. The induction runs up to the first step that departs from the plan,
-    and the goals of every property show that there is no such step."""
+    """Generates the conditions for the properties `names`. The induction runs up to the first step that departs from
+    the plan, and the goals of every property show that there is no such step."""
 
     def __init__(self, algorithm: Algorithm, bounds: Bounds, plan: Plan, names: Sequence[str]) -> None:
         super().__init__(bounds.dests)
@@ -68,9 +71,9 @@ class WeakConditions(Theory):
         ]
 
     def _as_planned(self, channel: str) -> Iterator[Condition]:
-        """That each delivery is in turn, and comes after the messages for which the plan lets it wait.
+        """Yield conditions which show that each delivery is in FIFO order and waits as the plan says.
 
-        The channel `fifo` offers the oldest copy that is ready. If a copy is ready exactly when these messages are
+        The channel `fifo` offers the oldest copy that is ready. If a copy is ready exactly when the plan's messages are
         delivered, the oldest copy of a channel is ready whenever a younger one is, so the channel keeps the order.
         """
         receive, (in_order, waits, _) = self.algorithm.receive, self.plan
@@ -98,7 +101,7 @@ class WeakConditions(Theory):
                 yield at_step(action, (action.guard,), earlier, "depends_on is 0 or the number of an earlier event")
 
     def _taken(self, action: Action) -> tuple[Term, ...]:
-        """What is true when ME takes this step."""
+        """Return the formulas that hold when ME takes this step."""
         return action.guard, *(self._delivering if action.name == "receive" else ())
 
     def _keeping(self, fact: Fact) -> Iterator[Condition]:
@@ -115,7 +118,7 @@ class WeakConditions(Theory):
         return f.expand(term, w.IN_ORDER) if self.plan.in_order else term
 
     def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
-        """What is given at the step, with only the axioms of functions that occur; the goal; and the facts."""
+        """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
         assert all(fact.holder in condition.holders for fact in facts)
         known = [self._ordered(f.substitute(fact.formula, {TO: ME})) for fact in facts]
         goal, *assumed = map(self._ordered, (condition.goal, *condition.assumed))

@@ -1,4 +1,8 @@
-"""What a number or a set entry may mean in an algorithm that keeps a weaker order: templates over `weak_pasts`."""
+"""Invariant templates for an algorithm that guarantees an order weaker than causal order.
+
+Each template proposes what a stored number or set entry (a slot) represents. A barrier is an event after which messages
+wait for its whole causal past; the messages in that past are "awaited". k.t is message t of process k.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ OWNERS = {STATE: ME, CONTROL: SENDER}
 
 
 class Templates:
-    """The meanings of one slot, the simplest first."""
+    """The templates for one slot, simplest first."""
 
     def __init__(self, slot: Slot, plan: Plan, semantic: bool) -> None:
         self.slot, self.plan, self.semantic = slot, plan, semantic
@@ -38,7 +42,7 @@ class Templates:
         return self._truths() if self.slot.symbol.sort == BOOL else self._numbers()
 
     def _events(self) -> Iterator[tuple[Term, str]]:
-        """The events of the owner that the slot may be about, each with the words for a message behind it."""
+        """Yield the owner's events that the slot may refer to, each with a phrase for its dependencies."""
         if self.semantic:
             yield from ((u, f"event {U} sends or depends on") for u, U in self.slot.axes(INT).items())
         if self.semantic and self.slot.holder == CONTROL:
@@ -46,7 +50,7 @@ class Templates:
             yield f.shifted(COPY.events(SENDER), 1), "the copy carries or depends on"
 
     def _depends(self, u: Term, k: Term, t: Term) -> Term:
-        """Event u of the owner sends k.t or depends on it. An event that the slot names must have happened."""
+        """Return the formula "the owner's event u sends or depends on k.t". An event in the slot must have happened."""
         happened = le(u, self.view.events(self.owner)) if u.op == "var" else f.TRUE
         return and_(happened, DEPENDS(self.owner, u, k, t))
 
@@ -117,13 +121,13 @@ class Templates:
 
 
 def _up_to(top: Term, k: Term, d: Term, text: str, word: str = "") -> Iterator[Meaning]:
-    """The two ways to name the messages to d among the first `top` of k."""
+    """Yield the latest number and the count of the messages to d among the first `top` messages of k."""
     yield Meaning(LATEST(k, top, d), f"the number of the latest {word}message {text}")
     yield Meaning(AMOUNT(k, top, d), f"the count of {word}messages {text}")
 
 
 def about_dependencies(algorithm: Algorithm, barriers: Barriers, slots: Sequence[Slot]) -> Iterator[list[Fact]]:
-    """Candidates that say on which messages events depend. In each list a fact implies those after it."""
+    """Yield lists of candidates about the messages on which events depend. Each implies the later ones in its list."""
     u, k = f.fresh(INT), f.fresh(PROCESS)
 
     def awaited(holder: str, bound: Sequence[Term], q: Term, test: Term, text: str) -> list[Fact]:

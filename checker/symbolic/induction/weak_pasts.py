@@ -1,11 +1,11 @@
-"""The theory of pasts for orders that are weaker than causal order. The message k.t is message number t of process k.
+"""Axioms of causal pasts for orders weaker than causal order. k.t is message number t of process k.
 
-Unlike `clocks`, it does not assume causal order: a process may know of a message to it that it has not delivered. It
-adds the events of semantic order with their dependencies, and barriers.
+Unlike the base theory, this one does not assume causal order: a process may know of a message to it that it has not
+delivered. It adds the events of semantic order, each of which names the event it depends on, and barriers.
 
 A barrier is a send or an internal event after which messages wait for its whole causal past. The messages in the past
-of a known barrier are "awaited". Barriers are auxiliary: whichever events are chosen, the theory stays true.
-tests/proofs/test_weak_pasts.py holds every axiom and every step against random runs.
+of a known barrier are "awaited". Barriers are auxiliary: the axioms hold whichever events are chosen.
+test_weak_pasts.py cross-checks every axiom and every step against random runs.
 """
 
 from __future__ import annotations
@@ -56,10 +56,10 @@ IS_BARRIER = Symbol("the copy is a barrier", (), BOOL)()
 
 
 class Barriers(NamedTuple):
-    """Which sends and which internal events are barriers, as tests of the state before them and of DEPENDS_ON.
+    """Predicates on the pre-state and DEPENDS_ON that say which sends and which internal events are barriers.
 
-    The message of a barrier becomes awaited at once `at_sender`, and `at_receiver` with its delivery; or only with the
-    next barrier.
+    A barrier's own message becomes awaited at once if `at_sender`, and on delivery if `at_receiver`; otherwise only
+    with the next barrier.
     """
 
     send: Term = FALSE
@@ -72,18 +72,18 @@ class Part(NamedTuple):
     """A causal past, or its awaited part. Each field is the number of a message of k, or 0."""
 
     known: Function
-    """known(k): the latest that is in this part."""
+    """known(k): the latest message in this part."""
     seen: Function
-    """seen(k, d): the highest that d is known to have sent or delivered, but at most known(k)."""
+    """seen(k, d): the latest message that d is known to have sent or delivered, but at most known(k)."""
     covered: Function
-    """covered(k, d): the highest for which a message to d in this part waits, being awaited or of the same sender."""
+    """covered(k, d): the latest that a message to d in this part waits for, as awaited or from the same sender."""
 
     def goes(self, k: Term, t: Term, d: Term) -> Term:
-        """k.t is in this part and goes to d."""
+        """Return the formula "k.t is in this part and goes to d"."""
         return and_(le(t, self.known(k)), DEST(k, t, d))
 
     def outstanding(self, k: Term, t: Term, d: Term) -> Term:
-        """k.t is in this part and goes to d, and is neither seen nor covered there."""
+        """Return the formula "k.t is in this part and goes to d, and is neither seen nor covered there"."""
         return and_(self.goes(k, t, d), lt(self.seen(k, d), t), lt(self.covered(k, d), t))
 
 
@@ -95,7 +95,7 @@ def _combined(how: Callable[[Term, Term], Term], a: Part, b: Part) -> Part:
 
 
 class View(NamedTuple):
-    """What a process knows; for a copy, what its sender knew just before the send, but after its barrier."""
+    """The knowledge of a process; for a copy, that of its sender just before the send but after its barrier."""
 
     past: Part
     awaited: Part
@@ -106,19 +106,19 @@ class View(NamedTuple):
 
     @property
     def functions(self) -> tuple[Function, ...]:
-        """All fields in a row."""
+        """All fields as one flat tuple."""
         return (*self.past, *self.awaited, self.events, self.delivered)
 
     def after_barrier(self, test: Term) -> View:
-        """The whole past is awaited if the test holds."""
+        """Return the view in which the whole past is awaited if the test holds."""
         return self._replace(awaited=_combined(lambda a, b: ite(test, a, b), self.past, self.awaited))
 
     def after_event(self, owner: Term) -> View:
-        """With one more event of this process."""
+        """Return the view with one more event of this process."""
         return self._replace(events=lambda k: ite(eq(k, owner), shifted(self.events(k), 1), self.events(k)))
 
     def after_send(self, sender: Term) -> View:
-        """After the sender has sent its message NUMBER."""
+        """Return the view after the sender has sent its message NUMBER."""
         known, seen, covered = self.past
 
         def waited(k: Term) -> Term:
@@ -132,7 +132,7 @@ class View(NamedTuple):
         return self._replace(past=past).after_event(sender)
 
     def after_delivery(self, sent: View) -> View:
-        """After ME has delivered the copy; `sent` is the view just after its send."""
+        """Return the view after ME has delivered the copy; `sent` is the view just after its send."""
         past, awaited = _combined(larger, self.past, sent.past), _combined(larger, self.awaited, sent.awaited)
 
         def here(k: Term) -> Term:
@@ -148,7 +148,7 @@ class View(NamedTuple):
         ).after_event(ME)
 
     def axioms(self) -> Iterator[Term]:
-        """What is true of every view."""
+        """Yield the axioms that hold of every view."""
         known, seen, _ = self.past
         for part in (self.past, self.awaited):
             yield forall([k], and_(le(ZERO, part.known(k)), le(part.known(k), known(k))))
@@ -171,7 +171,7 @@ def _is(sender: Term, k: Term, t: Term) -> Term:
 
 
 def symbols_of(holder: str) -> list[Symbol]:
-    """The `functions` of the view of a state, or of a copy."""
+    """Return the uninterpreted functions for the view of a state, or of a copy."""
     sizes = {"known": 1, "last seen": 2, "waited for": 2}
     sizes |= {f"awaited and {name}": size for name, size in sizes.items()} | {"events": 1}
     counters = [Symbol(f"{name} of {holder}", (PROCESS,) * size, INT) for name, size in sizes.items()]
@@ -191,7 +191,7 @@ def _becoming(holder: str, view: View) -> dict[Symbol, Term]:
 
 
 def after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
-    """The view of ME after a step, and that of a copy that it sends, over the views before the step."""
+    """Define the view of ME after a step, and that of a copy that it sends, in terms of the views before."""
     if step == "start":
         return {symbol: ZERO if symbol.sort == INT else FALSE for symbol in symbols_of(STATE)}
     if step == "internal":
@@ -206,7 +206,7 @@ def after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
 
 
 def dependencies(step: str) -> list[Term]:
-    """What the event of this step depends on: event DEPENDS_ON of ME, and for a delivery the send of its copy."""
+    """Return axioms: the step's event depends on event DEPENDS_ON of ME and, for a delivery, on the copy's send."""
     sender = {"send": ME, "receive": SENDER}.get(step)
     sources = [(ME, DEPENDS_ON), *[(SENDER, CHOSEN)] * (step == "receive")]
     return _event((ME, shifted(HERE.events(ME), 1)), sources, sender)
@@ -236,33 +236,33 @@ IN_ORDER = {
     DELIVERED_BEFORE: _up_to_seen(DELIVERED_BEFORE, lambda *at: SEEN_BEFORE(*at)),
     **{symbols_of(h)[-1]: _up_to_seen(symbols_of(h)[-1], view.past.seen) for h, view in VIEWS.items()},
 }
-"""What is delivered, as long as each process has delivered the messages of each sender in their order."""
+"""Definitions of the delivered messages, valid while each process delivers each sender's messages in order."""
 IN_TURN = le(LATEST(SENDER, COPY.past.known(SENDER), ME), HERE.past.seen(SENDER, ME))
-"""In such a run: ME has delivered the sender's earlier messages to it."""
+"""Under FIFO delivery: ME has delivered the sender's earlier messages to it."""
 
 
 def has_all(count: Function) -> Term:
-    """In such a run: ME has delivered the messages to it among the first count(k) of each k except the sender."""
+    """Under FIFO delivery: ME has delivered its messages among the first count(k) of each k but the sender."""
     return forall([k], or_(eq(k, SENDER), le(LATEST(k, count(k), ME), HERE.past.seen(k, ME))))
 
 
 def missing(k: Term, t: Term) -> Term:
-    """k.t goes to ME and is not delivered there."""
+    """Return the formula "k.t goes to ME and is not delivered there"."""
     return and_(DEST(k, t, ME), not_(HERE.delivered(k, t, ME)))
 
 
 def last_missing(k: Term, t: Term) -> Term:
-    """k.t is missing, and outstanding among the awaited messages of the copy.
+    """Return the formula "k.t is missing, and outstanding among the awaited messages of the copy".
 
-    If an awaited message is missing, and every copy so far has waited for its awaited messages and its turn, there is
-    such a message: a past is finite, so one of the missing messages is a last one.
+    Such a message exists if an awaited message is missing and every copy so far has waited for its awaited messages and
+    for FIFO order: a past is finite, so some missing message is a last one.
     """
     return and_(missing(k, t), COPY.awaited.outstanding(k, t, ME), eq(t, LATEST(k, COPY.awaited.known(k), ME)))
 
 
 def axioms(step: str, load: str) -> list[Term]:
-    """What is true at the `start` of ME, at its `send` of message NUMBER, while a copy to it is not yet delivered
-    (`receive`), or at an `internal` event."""
+    """Return the axioms for a step of ME: `start`, `send` of its message NUMBER, `receive` (a copy to ME is not yet
+    delivered), or an `internal` event."""
     top, top_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
     found = [
         *clocks.axioms("start", load),

@@ -1,4 +1,7 @@
-"""Random runs of a model that keeps a weaker order, and the plans for a proof that agree with them."""
+"""Samples random runs of a model with an order weaker than causal order, and finds the proof plans that fit them.
+
+A plan says for which messages a copy waits, and which events are barriers (later messages await their whole past).
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ from .weak_pasts import Barriers
 from .weak_worlds import Points, Worlds, seen_in
 
 MOST_TESTS = 6
-"""How many tests of a step are tried as the definition of a barrier."""
+"""The number of a step's Boolean subterms that are tried as the definition of a barrier."""
 
 
 class Offer(NamedTuple):
@@ -44,12 +47,12 @@ class Offer(NamedTuple):
 
 @dataclass
 class WeakSamples(Samples):
-    """The worlds depend on the barriers, so the runs themselves are kept."""
+    """Samples that retain the runs themselves, because the interpretations depend on the choice of barriers."""
 
     walks: list[WeakWalk] = field(default_factory=list)
 
     def worlds_for(self, barriers: Barriers) -> dict[str, list[World]]:
-        """The worlds of all states and of all copies."""
+        """Build the interpretations of all states and all copies for these barriers."""
         made = [(walk, Worlds(walk.points, barriers)) for walk in self.walks]
         return {
             STATE: [worlds.of_state(*state) for walk, worlds in made for state in walk.states],
@@ -57,7 +60,7 @@ class WeakSamples(Samples):
         }
 
     def plans(self, algorithm: Algorithm, channel: str) -> list[Plan]:
-        """The plans by which a copy of these runs waits exactly when the model lets it wait; at least one plan."""
+        """Return the plans that predict exactly when the model lets a copy wait in these runs; at least one plan."""
         in_order = "channel" if channel == "fifo-delivery" or not any(walk.overtaken for walk in self.walks) else ""
         if all(offer.in_turn for walk in self.walks for offer in walk.offers if offer.ready):
             in_order = "guard"
@@ -70,7 +73,7 @@ class WeakSamples(Samples):
         return list(found.values()) or [Plan(in_order)]
 
     def _waited(self, waits: str, barriers: Barriers) -> tuple[Any, ...] | None:
-        """For how many messages of each process each copy waits; None if the model does otherwise."""
+        """Return how many messages of each process each copy waits for by this rule; None if the model differs."""
         found = []
         for walk in self.walks:
             worlds = Worlds(walk.points, barriers)
@@ -87,7 +90,7 @@ class WeakSamples(Samples):
 
 
 def tests_of(action: Action | None, holder: str, variables: Container[Term]) -> list[Term]:
-    """The tests in a step that read only the state or only the copy, and only these variables; and their negations."""
+    """Return a step's Boolean subterms that read only `holder` and these variables, and their negations."""
 
     def fits(term: Term) -> bool:
         own = all(symbol.name.partition(".")[0] == holder for symbol in term.symbols)
@@ -111,14 +114,14 @@ def _barriers(algorithm: Algorithm) -> Iterator[Barriers]:
 
 
 def sample_weak(loaded: LoadedModel, algorithm: Algorithm, bounds: Bounds, tick: Callable[[str], None]) -> WeakSamples:
-    """As `samples.sample`; but a run goes on after a violation of causal order, unless the order is semantic."""
+    """Like `sample_direct`, but a run continues after a violation of causal order, unless the order is semantic."""
     samples = WeakSamples()
     take_walks(loaded, bounds, tick, lambda run, seed: WeakWalk(run, algorithm, samples, seed))
     return samples
 
 
 class WeakWalk(Walk):
-    """One run with its `states`, `copies` and `offers`; and whether a message has `overtaken` one of its sender."""
+    """A random run that records its `states`, `copies` and `offers`, and whether FIFO order was ever `overtaken`."""
 
     def __init__(self, run: Run, algorithm: Algorithm, samples: WeakSamples, seed: int) -> None:
         super().__init__(run, algorithm, samples, seed)
@@ -131,7 +134,7 @@ class WeakWalk(Walk):
         self.offers: list[Offer] = []
 
     def step(self) -> bool:
-        """Take a random step; False at the end of the run."""
+        """Take a random step; return False at the end of the run."""
         run, event = self.run, self._event()
         if event is None:
             return False
@@ -157,7 +160,7 @@ class WeakWalk(Walk):
         return True
 
     def _event(self) -> Any:
-        """A random event. Some channels are very slow, so that their messages are overtaken."""
+        """Choose a random event. Some channels are very slow, so that their messages are overtaken."""
         run, chance = self.run, self.chance
         if self.algorithm.internal and chance.random() < 0.1:
             p = chance.choice(run.processes)
@@ -171,7 +174,7 @@ class WeakWalk(Walk):
         return send or (chance.choices(receives, speeds)[0] if receives else None)
 
     def _compare(self, action: Action, p: int, steps: tuple[Step, ...], **about: Any) -> None:
-        """Under semantic order: compare which dependencies the model offers, and two of its alternatives."""
+        """Under semantic order, compare the dependencies that the model offers, and two of its alternatives."""
         if not self.algorithm.semantic or action.name == "start" or not self.compares:
             return super()._compare(action, p, steps, **about)
         world, offered = world_of(self.algorithm, self.count, self._local(p), **about), [s.depends_on for s in steps]

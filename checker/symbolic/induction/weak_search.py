@@ -1,4 +1,7 @@
-"""The search for an invariant where causal order is not assumed: under semantic order, or for a weaker property."""
+"""The invariant search that does not assume causal order: under semantic order, or for a weaker property.
+
+It first picks a proof plan, which says for which messages a copy waits, and then runs the usual Houdini search.
+"""
 
 from __future__ import annotations
 
@@ -24,20 +27,20 @@ from .weak_samples import WeakSamples
 from .weak_worlds import Points, Worlds
 
 MOST_PLANS = 4
-"""So many plans that agree with the runs are compared by their guesses."""
+"""The number of plans that fit the samples and are compared by their candidates."""
 OLDEST = "an older copy of a channel waits for no more than a younger one, so FIFO channels deliver in order"
 OUTSTANDING = 'a message is "outstanding" at d until it is known to be delivered there, or a message to d waits for it'
 
 
 def needs_order(question: Question) -> bool:
-    """Whether CausalOrder is proved too. It is not if a direct model does not claim it, and others are asked for."""
+    """Return whether to prove CausalOrder too: not if a direct model does not claim it and others are requested."""
     model = question.calls.model
     named = {*model.claims, *question.properties}
     return not model.direct or question.properties == model.claims or bool(named & {"CausalOrder", "Minimality"})
 
 
 class WeakSearch(Search):
-    """A search that follows the `plan` under which most stored values have an exact meaning."""
+    """A search that follows the `plan` under which the most stored values match a template exactly."""
 
     def __init__(
         self, question: Question, algorithm: Algorithm, samples: WeakSamples, hints: Sequence[Fact],
@@ -63,29 +66,29 @@ class WeakSearch(Search):
         super().__init__(conditions, guesses, hints, tick, effort, deadline)
 
     def candidates(self) -> list[Fact]:
-        """The strongest facts that are true of the samples and not lost."""
+        """Return the strongest candidates that hold in the samples and have not been dropped."""
         ties = ([fact for fact in facts if fact not in self.lost] for facts in self._ties)
         return [*super().candidates(), *(facts[0] for facts in ties if facts)]
 
     def _from(self, condition: Condition, candidates: list[Fact], works: Sequence[int]) -> tuple[Fact, ...] | None:
-        """With a few more seeds: on two nested logs, Z3 answers quickly or not at all."""
+        """Try a few more seeds than usual: on two nested logs, Z3 answers quickly or not at all."""
         return super()._from(condition, candidates, (*works, *list(works[2:3]) * 3))
 
     def worlds(
         self, state: tuple[int, Any, Past] | None = None, copy: tuple[Packet, Past] | None = None
     ) -> list[World]:
-        """The world of a process, or those of a copy, in a run within the bound."""
+        """Build the interpretation of a process, or those of a copy, in a run within the bound."""
         if state is not None:
             return [self._explored.of_state(*state)]
         assert copy is not None
         return [self._explored.of_copy(copy[0], sent) for sent in self._explored.points.sends_of(*copy)]
 
     def lemmas(self) -> list[str]:
-        """The arguments of the plan that Z3 is not asked for."""
+        """Return the arguments of the plan that are not mechanised."""
         return [OLDEST] * (self.plan.in_order == "channel" and self.bounds.channel == "fifo" and bool(self.plan.waits))
 
     def notes(self) -> dict[str, str]:
-        """What the special words of the facts mean."""
+        """Return explanations of the special terms in the conjuncts."""
         send, internal, at_sender, at_receiver = self.plan.barriers
         roots = {path: (name, shape) for name, (_, path, shape) in variables_of(self.algorithm.state).items()}
         events = []

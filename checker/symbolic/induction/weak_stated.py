@@ -1,4 +1,4 @@
-"""The `past` of a user's property or hint, where the proof does not assume causal order."""
+"""Symbolic execution of the `past` argument of a user's property or hint, in proofs that do not assume causal order."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from .weak_pasts import DELIVERED_BEFORE, VIEWS, Function
 
 
 class Past:
-    """The kind of a lifted `history.Past`. Its items are its count for each process, its deliveries, and Events."""
+    """The type tag of a symbolic causal past. Its items are its message counts, its deliveries, and `Events`."""
 
 
 class Events:
-    """Stands for what is not lifted of a past or of a Sent, so that a comparison of it is refused."""
+    """A placeholder for the untranslated parts of a past or a Sent, so that comparing them is rejected."""
 
 
 def _past(known: Function, delivered: Function) -> Row:
@@ -29,18 +29,18 @@ def _past(known: Function, delivered: Function) -> Row:
 
 
 class WithWeakPasts(WithPasts):
-    """Understands `sent`, `delivered`, `to` and `delivered_at`, also of the past of each message in `sent`."""
+    """Supports `sent`, `delivered`, `to` and `delivered_at`, also on the past of each message in `sent`."""
 
     def __init__(self, model: Model) -> None:
         super().__init__()
         self._depends_on = Events if model.semantic else None
 
     def past(self, holder: str) -> Row:
-        """The past of a state, or of a copy."""
+        """Return the symbolic past of a state, or of a copy."""
         return _past(VIEWS[holder].past.known, VIEWS[holder].delivered)
 
     def attribute(self, owner: Value, name: str) -> Value:
-        """owner.name."""
+        """Evaluate `owner.name`."""
         if v.is_a(owner, Sent) and name == "depends_on" and self._depends_on:
             raise Outside("depends_on of a message is read", "judge this property with `precede check`")
         if not v.is_a(owner, Past):
@@ -56,7 +56,7 @@ class WithWeakPasts(WithPasts):
         raise Outside(f"{name} of a past is read", "without causal order, use sent, delivered, to and delivered_at")
 
     def method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """value.name(*args, **keywords)."""
+        """Evaluate `value.name(*args, **keywords)`."""
         if not v.is_a(value, Past) or keywords or len(args) != 1:
             return super().method(value, name, args, keywords)
         counts, pairs, _ = value.items

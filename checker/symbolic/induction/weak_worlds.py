@@ -1,4 +1,8 @@
-"""The values that the functions of `weak_pasts` have in a real run, computed from the pasts that the checker keeps."""
+"""Computes concrete values for the functions of the weak-order theory from the causal pasts of a real run.
+
+Candidate invariants are evaluated in these finite interpretations. A barrier is an event after which messages wait for
+its whole causal past; the messages in that past are "awaited".
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,7 @@ Counts = Counter[tuple[int, ...]]
 
 
 class Point:
-    """A process after one of its events under semantic order, or at its start. `origin` is the send of a delivery."""
+    """A process after one of its events under semantic order, or at its start. `origin` is a delivery's send."""
 
     def __init__(
         self, process: int, before: Point | None = None, sent: Sent | None = None, depends_on: int = 0,
@@ -32,15 +36,15 @@ class Point:
     ) -> None:  # fmt: skip
         self.process, self.before, self.sent, self.depends_on, self.origin = process, before, sent, depends_on, origin
         self.line: tuple[Point, ...] = (*(before.line if before else ()), self)
-        """The points of this process by the numbers of their events."""
+        """The nodes of this process up to this one, indexed by event number."""
         sources = [x for x in (before and before.line[depends_on], origin) if x]
         self.behind: frozenset[Any] = frozenset([sent.message] if sent else []).union(*(x.behind for x in sources))
-        """The messages whose sends this event is or depends on."""
+        """The messages that this event sends or depends on."""
         self.known: frozenset[Point] = frozenset([self]).union(*(x.known for x in (before, origin) if x))
 
 
 class Points:
-    """The points of the runs of one model with one number of processes, each made once, and the model's steps there."""
+    """The interned event nodes of one model with a fixed number of processes, and the model's step at each."""
 
     def __init__(self, calls: ModelCalls, algorithm: Algorithm, processes: int) -> None:
         self.calls, self.algorithm, self.processes = calls, algorithm, processes
@@ -49,14 +53,14 @@ class Points:
         self._sends: dict[int, tuple[Sent, Point]] = {}  # by identity: a Sent with events is slow to hash
 
     def at(self, process: int, past: Past) -> Point:
-        """The point of a process with this past."""
+        """Return the node of a process with this past."""
         point = self._point(process)
         for kind, sent, depends_on in past.events:
             point = self._point(process, point, sent, depends_on, self.of(sent) if sent and kind != "send" else None)
         return point
 
     def of(self, sent: Sent) -> Point:
-        """The point just after a send."""
+        """Return the node just after a send."""
         if id(sent) not in self._sends:
             sender = sent.message.sender
             self._sends[id(sent)] = sent, self._point(sender, self.at(sender, sent.past), sent, sent.depends_on or 0)
@@ -71,7 +75,7 @@ class Points:
         return self._made[key]
 
     def state(self, point: Point) -> Any:
-        """The model's state at a point: `depends_on` tells the alternative that each event took."""
+        """Return the model's state at a node. `depends_on` identifies the alternative that each event took."""
         return self.step(point).state if point.before else self.calls.start(point.process)
 
     def _step(self, point: Point) -> Any:
@@ -92,7 +96,7 @@ class Points:
         return bool(test.data if test.op == "const" else self._world(point).value(test))
 
     def sends_of(self, packet: Packet, past: Past) -> list[Sent]:
-        """The sends after this past that transmit the packet: one for each dependency that gives it."""
+        """Return the sends after this past that transmit the packet: one for each dependency that yields it."""
         if not self.algorithm.semantic:
             return [Sent(packet.message, past)]
         steps = self.calls.send(self.state(self.at(packet.sender, past)), packet.message)
@@ -106,23 +110,23 @@ class Parts(NamedTuple):
     awaited: tuple[Counts, ...]
 
     def after_barrier(self, test: bool) -> Parts:
-        """The whole past is awaited if the test holds."""
+        """Return the tables in which the whole past is awaited if the test holds."""
         return Parts(self.past, self.past) if test else self
 
 
 class Worlds:
-    """Makes the worlds of states and of copies for one choice of barriers."""
+    """Builds the interpretations of states and of copies for one choice of barriers."""
 
     def __init__(self, points: Points, barriers: Barriers) -> None:
         self.points, self.barriers = points, barriers
         self._after: Callable[[Point], Parts] = cache(self._parts)
 
     def is_barrier(self, point: Point) -> bool:
-        """Whether this send or internal event is a barrier."""
+        """Return whether this send or internal event is a barrier."""
         return self.points.holds(self.barriers.send if point.sent else self.barriers.internal, point)
 
     def carried(self, point: Point) -> Parts:
-        """The parts before a send or an internal event, but after its barrier."""
+        """Return the tables before a send or an internal event, but after its barrier."""
         return self._after(point.line[-2]).after_barrier(self.is_barrier(point))
 
     def _parts(self, point: Point) -> Parts:
@@ -149,13 +153,13 @@ class Worlds:
         )
 
     def of_state(self, process: int, state: Any, past: Past) -> World:
-        """The world of a process."""
+        """Build the interpretation of a process."""
         world = world_of(self.points.algorithm, self.points.processes, state=(process, state, past))
         point = self.points.at(process, past)
         return _completed(world, STATE, past, point, point, self._after(point))
 
     def of_copy(self, packet: Packet, sent: Sent) -> World:
-        """The world of a copy."""
+        """Build the interpretation of a copy."""
         world = world_of(self.points.algorithm, self.points.processes, copy=(packet, sent.past))
         send = self.points.of(sent)
         world.tables |= {w.CHOSEN.data: {(): send.depends_on}, w.IS_BARRIER.data: {(): self.is_barrier(send)}}
@@ -163,13 +167,13 @@ class Worlds:
 
 
 def seen_in(past: Past) -> dict[tuple[int, ...], int]:
-    """The table of `Part.seen` for a whole past."""
+    """Compute the table of `PastCounters.seen` for a whole past."""
     own: dict[tuple[int, ...], int] = {(k, k): t for k, t in sorted(one.id for one in past.sent)}
     return {**own, **{(k, d): t for (k, t), d in sorted(past.delivered)}}
 
 
 def _completed(world: World, holder: str, past: Past, point: Point, last: Point, parts: Parts) -> World:
-    """The world with the view at `point`, and with the dependencies of the events up to `last`."""
+    """Add the view at `node`, and the dependencies of the events up to `last`, to the interpretation."""
     events = Counts((x.process,) for x in point.known if x.before)
     delivered = {(k, t, d): True for (k, t), d in past.delivered}
     view: list[Any] = [counts(past), seen_in(past), parts.past[2], *parts.awaited, events, delivered]

@@ -1,8 +1,7 @@
-"""Lifting: a model's Python code, interpreted for an unknown number of processes, becomes formulas.
+"""Symbolic execution: translates a model's Python code into formulas, for an unknown number of processes.
 
-`algorithm.lift` is the entrance for a direct model, and `protocol.lift_protocol` for any other.
-
-The interpreter is `expressions`, `statements`, `loops` and `library`, over the
-`values` of this room. Its formulas are `terms`, which Z3 (`solver`), Python (`evaluation`) and TLC (`tla`) can read.
-Whatever the interpreter cannot translate exactly, it refuses by raising `values.Outside`.
+The entry points are `algorithm.translate_direct` for a direct model (no buffers, relays or signals) and
+`protocol.translate_protocol` for any other. The interpreter is a chain of subclasses, from `operators` through
+`aggregates`, `library`, `expressions` and `statements` to `interpreter`, over the symbolic `values`. Z3, Python and TLC
+can all read the resulting terms. Code that cannot be translated exactly raises `Unsupported`.
 """

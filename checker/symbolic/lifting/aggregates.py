@@ -1,4 +1,4 @@
-"""Sums, sizes, and the least or the greatest item of a collection."""
+"""Symbolic execution of `sum`, `len`, `sorted`, `min` and `max`."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ LAST = t.constant(-1)
 
 
 class Aggregates(Operators):
-    """The layer of the interpreter that makes one value of all items."""
+    """The layer of the interpreter that reduces a collection to one value."""
 
     def __init__(self) -> None:
         super().__init__()
         self._counted: dict[Term, Many] = {}
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """function(*args, **keywords)."""
+        """Evaluate `function(*args, **keywords)`."""
         raise NotImplementedError
 
     def each(self, items: Value, change: Callable[[Value], Value]) -> Value:
-        """The collection with each item changed."""
+        """Return the collection with `change` applied to each item."""
         changed = []
         for branch in v.branches(items):
             with self.assuming(branch.test, loops=1):
@@ -63,7 +63,7 @@ class Aggregates(Operators):
         return size
 
     def compared(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
-        """a op b. Z3 knows little about sums, so a comparison of sizes is put in other words where that is possible."""
+        """Evaluate `a op b`. Z3 reasons poorly about sums, so comparisons of sizes are rephrased where possible."""
         if not (isinstance(a, Term) and isinstance(b, Term)) or op not in (ast.Eq, ast.Lt, ast.LtE):
             return super().compared(op, a, b)
         found = super().compared(op, self._size(a, b), self._size(b, a))
@@ -73,7 +73,7 @@ class Aggregates(Operators):
         return found
 
     def _size(self, size: Term, other: Term) -> Term:
-        """A number that compares with `other` as `size` does."""
+        """Return a simpler number that compares with `other` as `size` does."""
         if (items := self._counted.get(size)) is None:
             return size
         if other is t.ZERO:
@@ -92,7 +92,7 @@ class Aggregates(Operators):
         return keys
 
     def _sorted(self, iterable: Value, /, *, key: Value = None, reverse: Value = t.FALSE) -> Many:
-        """Only an ascending order is remembered. Whatever could depend on a forgotten order is refused."""
+        """Evaluate `sorted`. Only an ascending order is tracked; code that depends on another order is rejected."""
         items = self.items(iterable)
         keys, found, forwards = self.sort_keys(items, key), v.unordered_branches(items), v.number(reverse) is t.ZERO
         in_order = forwards and begins_with_variables(list(v.branches(keys)))
@@ -141,7 +141,7 @@ class Aggregates(Operators):
         return self.head(Many(tuple, best, ordered=decided and v.is_ordered(items)))
 
     def _end(self, op: str, items: Many) -> Value:
-        """The first (min) or the last (max) item of a sorted sequence."""
+        """Return the first (min) or the last (max) item of a sorted sequence."""
         self.need(v.truth(items), "the sequence has an item")
         with self.assuming(v.truth(items)):
             if not (items.vector or items.by_variables):
@@ -150,16 +150,16 @@ class Aggregates(Operators):
             return super().head(Many(tuple, tuple(b._replace(ahead=None) for b in found), ordered=True))
 
     def head(self, items: Value, alone: bool = False) -> Value:
-        """The first item of a sequence."""
+        """Return the first item of a sequence."""
         return self._end("min", items) if _is_sorted(items) and not alone else super().head(items, alone)
 
     def item(self, value: Value, index: Value) -> Value:
-        """value[index]."""
+        """Evaluate `value[index]`."""
         is_last = index is LAST and _is_sorted(value) and not value.vector
         return self._end("max", value) if is_last else super().item(value, index)
 
     def sliced(self, value: Value, start: Term | None, stop: Term | None) -> Value:
-        """value[start:stop]."""
+        """Evaluate `value[start:stop]`."""
         op = {(t.ZERO, t.ONE): "min", (LAST, None): "max"}.get((start or t.ZERO, stop))
         if op is None or not _is_sorted(value) or value.vector:
             return super().sliced(value, start, stop)
@@ -195,7 +195,7 @@ def _best_number(op: str, found: list[Branch]) -> Term:
 
 
 def _narrowed(op: str, found: list[Branch], numbers: Callable[[Branch], list[Term]]) -> list[Branch]:
-    """Only the items with the least, or the greatest, first number; of these with such a second number, and so on."""
+    """Restrict the branches to the items whose `numbers` are lexicographically least (min) or greatest (max)."""
     if len({len(numbers(b)) for b in found}) > 1:
         raise Outside(f"{op} compares tuples of different lengths", "give them one length")
     for i in range(len(numbers(found[0])) if found else 0):

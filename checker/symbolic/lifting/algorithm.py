@@ -1,4 +1,7 @@
-"""A model as formulas: what a process stores at first, what a send does, and when and how it takes a copy."""
+"""Translates a direct model into formulas: the initial state, the effect of a send, and when a copy is delivered.
+
+A direct model has no buffers, relays or signals. A copy is a message to one destination, with its control information.
+"""
 
 from __future__ import annotations
 
@@ -29,16 +32,16 @@ NUMBER = t.variable("number", INT)
 DEPENDS_ON = t.variable("depends_on", INT)
 """Under semantic order a step has one alternative for each value of this variable that passes its guard."""
 FIXED = (RANK(ME), t.shifted(RANK(ME), -1), t.COUNT)
-"""The numbers that a state may hold for good."""
+"""The numbers that a state may store without ever changing them."""
 STATE, CONTROL = "state", "control"
 METHODS = ("start", "send", "receive")
 
 
 @dataclass
 class Action:
-    """One method of the model: when it gives a step, the `state` after it, and the `control` on the copy to TO.
+    """One translated method: its `guard`, the `state` after it, and the `control` information on the copy to TO.
 
-    `cells` has both values as functions. All of it is right provided that the `obligations` hold.
+    `cells` has both values as functions. The translation is exact provided that the `obligations` hold.
     """
 
     name: str
@@ -52,7 +55,7 @@ class Action:
 
 @dataclass(frozen=True)
 class Algorithm:
-    """A lifted model, with the shapes of its state and of its control information."""
+    """A translated direct model, with the shapes of its state and of its control information."""
 
     state: Shape
     control: Shape
@@ -65,31 +68,31 @@ class Algorithm:
 
     @property
     def actions(self) -> list[Action]:
-        """All methods."""
+        """All translated methods."""
         return [one for one in (self.start, self.send, self.receive, self.internal) if one]
 
 
 def message(sender: Term, number: Term) -> Row:
-    """The Message with this number of a sender."""
+    """Return the symbolic Message with this sender and number."""
     d = t.fresh(PROCESS)
     dests = Many(frozenset, (Branch((d,), DEST(sender, number, d), RANK(d)),), distinct=True)
     return Row(Message, (RANK(sender), number, dests))
 
 
 def packet(control: Shape, to: Term) -> Row:
-    """Any copy to this process."""
+    """Return an arbitrary symbolic copy to this process."""
     return Row(Packet, (RANK(SENDER), RANK(to), message(SENDER, NUMBER), shapes.generic(control, CONTROL)))
 
 
 def place_of(function: Any) -> tuple[str, int]:
-    """The file and the first line of a function."""
+    """Return the file and the first line of a function."""
     code = getattr(function, "__code__", None)
     return (code.co_filename, code.co_firstlineno) if code else ("the model", 1)
 
 
 @contextmanager
 def located(place: tuple[str, int]) -> Iterator[None]:
-    """A context in which an Outside without a place gets this one."""
+    """Attach this source location to any Unsupported error that the block raises without one."""
     try:
         yield
     except Outside as error:
@@ -99,7 +102,7 @@ def located(place: tuple[str, int]) -> Iterator[None]:
 
 
 def lift(model: Model) -> Algorithm:
-    """The formulas of a direct model. Raises Outside, with the file and the line of what is not understood."""
+    """Translate a direct model into formulas. Raises Unsupported, with the file and line of the offending code."""
     assert model.direct
     require_causal_steps(model)
     state: Any = None
@@ -133,7 +136,7 @@ def lift(model: Model) -> Algorithm:
 
 
 def defines(model: Model, name: str) -> bool:
-    """Whether the model has a method of this name of its own."""
+    """Return whether the model overrides the default method of this name."""
     return getattr(getattr(model, name), "__func__", None) is not getattr(Model, name)
 
 
@@ -154,7 +157,7 @@ def require_causal_steps(model: Model) -> None:
 
 
 def _interpret(run: Interpreter, model: Model, action: Action, state: Shape, control: Shape) -> None:
-    """Run one method for any state and any message, and note what the contract of models demands of its answer."""
+    """Execute one method on an arbitrary state and message, and record the model contract as obligations."""
     method = run.attribute(model, action.name)
     if action.name == "start":
         action.state = run.call(method, [RANK(ME), t.COUNT], {})
@@ -194,7 +197,7 @@ def _only_step(run: Interpreter, answer: Value, semantic: bool) -> tuple[Term, R
 
 
 def _depending(steps: Branch) -> Branch:
-    """The one of these steps that depends on event DEPENDS_ON."""
+    """Select the alternative that depends on event DEPENDS_ON."""
     solution, test = t.solve(steps.bound, t.and_(t.eq(v.number(steps.item.items[3]), DEPENDS_ON), steps.test))
     if len(solution) < len(steps.bound):
         raise Outside("depends_on does not tell the alternatives apart", "write Step(..., depends_on=p) for p in ...")
@@ -202,7 +205,7 @@ def _depending(steps: Branch) -> Branch:
 
 
 def _control(run: Interpreter, packets: Value, sent: Row) -> Value:
-    """The control information of the copy to TO."""
+    """Return the control information of the copy to TO."""
     text, cases = "send transmits one copy of the message to each destination", list[tuple[Term, Value]]()
     for bound, test, item, _ in v.branches(packets):
         if not v.is_a(item, Packet):

@@ -1,4 +1,4 @@
-"""The values of a term at many places of many concrete situations at once, computed by numpy."""
+"""Evaluates terms with NumPy, in many finite interpretations and for many variable assignments at once."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ FUNCTIONS: dict[str, Any] = OPERATORS | {
 
 
 class Places(NamedTuple):
-    """Arrays of one length: the index of a situation, and the value of each variable."""
+    """Parallel arrays. Each row has the index of an interpretation and a value for each variable."""
 
     situation: Any
     variables: dict[Term, Any]
 
     def taken(self, which: Any) -> Places:
-        """The places with these indexes, or those that a mask selects."""
+        """Return the rows with these indexes, or those that a mask selects."""
         return Places(self.situation[which], {x: column[which] for x, column in self.variables.items()})
 
 
@@ -36,14 +36,14 @@ def _fingerprints(columns: Sequence[Any]) -> Any:
 
 
 class Situations:
-    """Situations with the same number of processes. A quantifier over integers tries `numbers`."""
+    """Finite interpretations with the same number of processes. Integer quantifiers range over `numbers`."""
 
     def __init__(self, processes: int, numbers: Sequence[int], tables: Sequence[Tables]) -> None:
         self.domains = {PROCESS: np.arange(1, processes + 1), INT: np.array(numbers), BOOL: np.array([False, True])}
         self.tables, self._sorted = tables, dict[Any, tuple[Any, Any]]()
 
     def where(self, bound: Sequence[Term], test: Term, places: Places | None = None) -> Places:
-        """All values of the variables that pass the test, at each of the places or else in each situation."""
+        """Extend each of the `assignments`, or each interpretation, by all values of `bound` that satisfy `test`."""
         places, parts = places or Places(np.arange(len(self.tables)), {}), list(t.conjuncts(test))
         for x in (None, *bound):
             if x is not None:
@@ -61,11 +61,11 @@ class Situations:
         return places
 
     def holds(self, formula: Term) -> bool:
-        """Whether a formula without free variables is true in every situation."""
+        """Return whether a formula without free variables is true in every interpretation."""
         return not len(self.where((), t.not_(formula)).situation)
 
     def values(self, terms: Sequence[Term], places: Places) -> list[Any]:
-        """An array for each term, with its value at each place. The terms have no `greatest` and no sum."""
+        """Return an array for each term, with its value under each assignment. Maxima and sums are not supported."""
         done = dict(places.variables)
 
         def visit(term: Term) -> Any:
@@ -86,7 +86,7 @@ class Situations:
         return [visit(term) for term in terms]
 
     def _read(self, symbol: Symbol, situation: Any, args: list[Any], axes: tuple[int, ...] | None = None) -> Any:
-        """The values of a function; or whether a set has an entry with these values on some of its `axes`."""
+        """Look up a function's values; with `axes`, whether a set has an entry with these values on those axes."""
         if (symbol, axes) not in self._sorted:
             rows = [(i, *at, x) for i, one in enumerate(self.tables) for at, x in one.get(symbol, {}).items() if x]
             table = np.array(rows or [(0,) * (len(symbol.takes) + 2)], float).clip(-(2**53), 2**53)

@@ -1,4 +1,4 @@
-"""Between a model's real Python values and the functions of their shape."""
+"""Converts between a model's concrete Python values and tables of the functions that represent their shape."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from .values import Maybe
 from .witnesses import witnesses
 
 At = tuple[tuple[int, str], ...]
-"""The arguments of a function so far, each with its sort."""
+"""The arguments of a function that are fixed so far, each with its sort."""
 
 
 def parts_of(value: Any) -> tuple[Any, ...]:
-    """The fields of a tuple or a dataclass."""
+    """Return the fields of a tuple or a dataclass."""
     return value if isinstance(value, tuple) else tuple(getattr(value, name) for name in field_names(type(value)))
 
 
@@ -49,7 +49,7 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: At = ()) -
 
 
 def fits(shape: Shape | None, value: Any, processes: int) -> bool:
-    """Whether a Python value has this shape."""
+    """Return whether a Python value has this shape."""
     if shape is None or isinstance(shape, Fixed):
         return shape is not None and bool(value == shape.value)
     if isinstance(shape, Scalar):
@@ -65,14 +65,14 @@ def fits(shape: Shape | None, value: Any, processes: int) -> bool:
 
 
 def integers_of(value: Any) -> set[int]:
-    """All integers in a Python value."""
+    """Return all integers in a Python value."""
     if isinstance(value, int):
         return {int(value)}
     return set().union(*map(integers_of, value if isinstance(value, frozenset) else parts_of(value)))
 
 
 def key_of(shape: Entries, item: Any) -> At:
-    """The numbers that identify an entry."""
+    """Return the numbers that identify an entry of a collection."""
     found = ((_part(item, place), scalar) for place, scalar in shape.keys().items())
     return tuple((bits(x) if scalar.sort == GROUP else x - scalar.offset, scalar.sort) for x, scalar in found)
 
@@ -82,7 +82,7 @@ def _part(value: Any, place: tuple[int, ...]) -> Any:
 
 
 class Reader:
-    """Builds the Python value that defined functions have in a world; `count` is how many of their values it read."""
+    """Reconstructs a Python value by evaluating function definitions. `count` is the number of evaluations."""
 
     def __init__(self, definitions: Definitions, world: World) -> None:
         self.world, self.count = world, 0
@@ -94,7 +94,7 @@ class Reader:
         return self.world.value(term, dict(zip(axes, at, strict=True)))
 
     def read(self, shape: Shape, path: str, at: tuple[int, ...] = (), key: Any = None) -> Any:
-        """The value of this shape whose functions are named by `path`; `key` yields the numbers of an entry's key."""
+        """Build the value of this shape from the functions under `path`; `key` yields the numbers of an entry's key."""
         if isinstance(shape, Fixed):
             return self.world.value(shape.value) if isinstance(shape.value, Term) else shape.value
         if shape == Scalar(GROUP):

@@ -1,8 +1,8 @@
-"""Models whose copies carry only what has changed since the last copy on their channel.
+"""Supports models with delta encoding: a copy carries only what has changed since the last copy on its channel.
 
-The receiver keeps a value for each sender, and updates it from each copy. If copies are taken in the order of their
-channel, that value depends only on what the sender has transmitted, so the sender can compute it too. `Rebuilding` is
-the model with that computation added: each copy also carries the whole value, and a proof can speak of single copies.
+The receiver stores a value for each sender, and updates it from each copy. If copies arrive in FIFO order, that value
+depends only on what the sender has transmitted, so the sender can compute it too. `DecodingModel` adds that computation
+to the model: each copy also carries the full value, so an invariant can describe single copies.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from .values import Outside, Value
 
 
 def _no_conditions(condition: Term, text: str) -> None:
-    """For values that `receive` computes too: its own obligations cover them."""
+    """Discard an obligation. `receive` computes the same value, and its own obligations cover it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -48,7 +48,7 @@ class Decoder:
     value: Value
 
     def lifted(self, before: Value, packet: v.Row) -> Value:
-        """The new value, from a lifted old one and a lifted copy."""
+        """Compute the new value from a symbolic old value and a symbolic copy."""
         sender, to, message, control = packet.items
         names = {SENDER: t.numbered(sender), ME: t.numbered(to), NUMBER: message.items[1]}
         given = (self.shape, v.vector(tuple, lambda _: before), self.path), (self.control, control, CONTROL)
@@ -74,14 +74,14 @@ def _decoded(decoder: Decoder, before: Any, packet: Packet, processes: int) -> A
 
 
 class Extended(NamedTuple):
-    """A state, and for each receiver the value that it will have made of the last copy to it."""
+    """The model's state and, for each receiver, the value that it will decode from the last copy to it."""
 
     state: Any
     rebuilt_by: tuple[Any, ...]
 
 
 class Completed(NamedTuple):
-    """The control information as it is sent, and the value that the receiver makes of it."""
+    """The control information as it is sent, and the value that the receiver decodes from it."""
 
     sent: Any
     rebuilt: Any
@@ -98,7 +98,7 @@ def _listed(steps: Any) -> Any:
 
 @dataclass(frozen=True)
 class Rebuilding(Model):
-    """Takes exactly the steps of `inner`. What it adds to states and copies has no influence on them."""
+    """A wrapper that takes exactly the steps of `inner`. The data that it adds to states and copies is ghost data."""
 
     direct = False
 
@@ -107,16 +107,16 @@ class Rebuilding(Model):
     index: int
 
     def rebuilt(self, before: Any, packet: Packet, processes: int) -> Any:
-        """The value that the receiver makes of a copy."""
+        """Return the value that the receiver decodes from a copy."""
         return _decoded(self.decoder, before, packet, processes)
 
     def start(self, me: int, processes: int) -> Extended:
-        """Each receiver has its initial value for this process."""
+        """Return the inner state, with each receiver's initial value for this process."""
         states: Any = [self.inner.start(d, processes) for d in range(1, processes + 1)]
         return Extended(self.inner.start(me, processes), tuple(state[self.index][me - 1] for state in states))
 
     def send(self, state: Extended, message: Message) -> Steps:
-        """The send, whose copies also carry the rebuilt values."""
+        """Send as `inner` does, and add the decoded value to each copy."""
         steps = _alternatives(self.inner.send(state.state, message))
         return [self._completed(step, state.rebuilt_by) for step in steps]
 
@@ -129,21 +129,21 @@ class Rebuilding(Model):
         return [step._replace(state=state._replace(state=step.state)) for step in _alternatives(steps)]
 
     def receive(self, state: Extended, packet: Packet) -> Steps:
-        """The receipt of the copy as it was sent."""
+        """Pass the copy to `inner` as it was originally sent."""
         return self._kept(state, self.inner.receive(state.state, packet._replace(control=packet.control.sent)))
 
     def signal(self, state: Extended, signal: Signal) -> Steps:
-        """The receipt of a signal."""
+        """Pass the signal to `inner`."""
         return self._kept(state, self.inner.signal(state.state, signal))
 
     def internal(self, state: Extended) -> Steps:
-        """The internal steps."""
+        """Take the internal steps of `inner`."""
         return self._kept(state, self.inner.internal(state.state))
 
 
 class _Replacing(MethodRun):
-    """Reads the rebuilt value from the copy where `receive` computes it. Python still computes it, so each comparison
-    of the formulas with Python tests that the two are equal."""
+    """Reads the decoded value from the copy where `receive` would compute it. Python still computes it, so each
+    comparison of the formulas with Python tests that the two are equal."""
 
     _replaced: tuple[ast.expr, Value, Value] | None = None
 
@@ -170,7 +170,7 @@ class _Replacing(MethodRun):
 def with_rebuilt_values(
     model: Model, protocol: Protocol, load: str, channel: str
 ) -> tuple[Rebuilding, Protocol] | None:
-    """The extended model with its formulas; None unless the model rebuilds values from copies that come in order."""
+    """Return the wrapped model with its formulas; None unless the model decodes copies that arrive in order."""
     in_order = channel == "fifo-delivery" or (channel == "fifo" and valid(protocol.handler("receive").enabled))
     sends = [(h.name, x) for h in protocol.handlers for move in h.moves for x in move.transmissions]
     prompt = all(x.number is NUMBER if name == "send" else x.kind is not None for name, x in sends)
@@ -188,7 +188,7 @@ def with_rebuilt_values(
 
 
 def _fields(protocol: Protocol) -> Iterator[tuple[int, str, Vector]]:
-    """The fields of the state that have a collection for each process, and that only `receive` changes."""
+    """Yield the state fields that have a collection for each process and that only `receive` changes."""
     others = [move for h in protocol.handlers if h.name not in ("start", "receive") for move in h.moves]
     is_tuple = isinstance(protocol.state, Fields) and v.is_sequence(shapes.generic(protocol.state, STATE))
     for index, (path, shape) in enumerate(protocol.state.named(STATE) if is_tuple else ()):
@@ -232,7 +232,7 @@ def _decoders(model: Model, load: str) -> Iterator[Decoder]:
 
 
 def _is_decoded(value: Value, path: str, shape: Vector) -> bool:
-    """Whether the value fits the field, and depends on nothing but the sender's old value and the copy."""
+    """Return whether the value fits the field, and depends only on the sender's old value and the copy."""
     try:
         if shapes.shape_of(value) != shape.item:
             return False

@@ -1,4 +1,8 @@
-"""The value of a term in one concrete situation, computed by Python."""
+"""Evaluates terms in one finite interpretation, by compiling them to Python closures.
+
+To evaluate a quantifier, candidate values for its variables are read from equations and from the interpretation's
+tables, as in a database join, instead of trying all combinations.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +42,7 @@ _EMPTY: dict[tuple[int, ...], int] = {}
 
 
 class World:
-    """Values for functions and variables. A quantifier over integers tries `numbers`."""
+    """A finite interpretation: values for functions and variables. Integer quantifiers range over `numbers`."""
 
     def __init__(self, processes: int, numbers: Sequence[int], tables: Tables, variables: Mapping[Term, int]) -> None:
         everyone = range(1, processes + 1)
@@ -50,7 +54,7 @@ class World:
         self.remembered: dict[Any, int] = {}
 
     def value(self, term: Term, more: Mapping[Term, int] | None = None) -> Any:
-        """The value of a term; `more` has values for further variables."""
+        """Evaluate a term; `more` has values for further variables."""
         return compiled(term)(self, {**self.variables, **more} if more else self.variables)
 
 
@@ -59,7 +63,7 @@ Compiled = Callable[[World, dict[Term, int]], Any]
 
 @lru_cache(maxsize=50_000)
 def compiled(term: Term) -> Compiled:
-    """The term as a function of a world and of the values of its variables."""
+    """Compile a term to a function of an interpretation and of the values of its variables."""
     op, data, parts = term.op, term.data, [compiled(a) for a in term.args]
     if op == "const":
         return lambda w, v: data

@@ -1,4 +1,4 @@
-"""The interpreter of expressions."""
+"""Symbolic execution of Python expressions: names, attributes, operators, comprehensions and calls."""
 
 from __future__ import annotations
 import __future__
@@ -26,7 +26,7 @@ from .terms import Term
 from .values import Many, Outside, Row, Value
 
 MOST_NODES = 200_000
-"""How many expressions and statements are interpreted for one method of a model, at most."""
+"""The maximum number of expressions and statements that are executed for one method of a model."""
 
 
 class Expressions(Library):
@@ -37,7 +37,7 @@ class Expressions(Library):
 
     @contextmanager
     def at(self, node: ast.expr | ast.stmt) -> Iterator[None]:
-        """A context in which errors and obligations name the line of this node."""
+        """Attribute the errors and obligations of the block to the line of this node."""
         before, self.place = self.place, (self.scope.function.__code__.co_filename, node.lineno)
         self._nodes += 1
         try:
@@ -51,7 +51,7 @@ class Expressions(Library):
 
     @contextmanager
     def inside(self, scope: Scope) -> Iterator[None]:
-        """A context with another scope."""
+        """Execute the block in another scope."""
         before, self.scope = getattr(self, "scope", scope), scope
         try:
             yield
@@ -59,25 +59,25 @@ class Expressions(Library):
             self.scope = before
 
     def assign(self, target: ast.expr, value: Value) -> None:
-        """target = value."""
+        """Execute `target = value`."""
         raise NotImplementedError
 
     def call_at(self, node: ast.expr, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """The call that this node makes."""
+        """Evaluate the call at this node."""
         raise NotImplementedError
 
     def kept(self, source: ast.expr) -> Value:
-        """The value of an expression that is stored."""
+        """Evaluate an expression whose value will be stored."""
         raise NotImplementedError
 
     def value(self, node: ast.expr) -> Value:
-        """The value of an expression. Raises Outside."""
+        """Evaluate an expression. Raises Unsupported."""
         with self.at(node):
             require_eager(found := self._value(node))
             return found
 
     def test(self, node: ast.expr) -> Term:
-        """Whether an expression is true."""
+        """Return the formula "this expression is true"."""
         with self.at(node):
             if not isinstance(node, ast.BoolOp):
                 return v.truth(self._value(node))
@@ -160,12 +160,12 @@ class Expressions(Library):
         return value if isinstance(value, Slice) else self.items(value)
 
     def arguments(self, nodes: Sequence[ast.expr]) -> list[Value]:
-        """The positional arguments of a call."""
+        """Evaluate the positional arguments of a call."""
         parts = (self.items(self._part(node)) for node in nodes)
         return [arg for part in parts for arg in (part.items if isinstance(part, Row) else [Spread(part)])]
 
     def closure(self, node: Definition) -> Closure:
-        """A lambda or a local function, with its defaults."""
+        """Create the value of a lambda or a local function, with its defaults."""
         a = node.args
         if not self.scope.function.__code__.co_flags & __future__.annotations.compiler_flag:
             annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(a)]
@@ -240,7 +240,7 @@ class Expressions(Library):
             return loop(0, outermost)
 
     def variable(self, name: str) -> Value:
-        """The value of a name, found as Python finds it."""
+        """Return the value of a name, by Python's scoping rules."""
         _require_unmangled(name)
         scope: Scope | None = self.scope
         while scope is not None:
@@ -262,7 +262,7 @@ class Expressions(Library):
         raise Outside(f"{name} is not defined", "define or import it")
 
     def attribute(self, owner: Value, name: str) -> Value:
-        """owner.name."""
+        """Evaluate `owner.name`."""
         _require_unmangled(name)
         if is_plain_enum(owner) and name in owner.__members__:
             return lifted(owner[name])
@@ -299,7 +299,7 @@ class Expressions(Library):
         return lifted(member)
 
     def _inherited(self, name: str) -> Value:
-        """super().name."""
+        """Evaluate `super().name`."""
         code = self.scope.function.__code__
         instance = self.variable(code.co_varnames[0]) if code.co_argcount else None
         if (

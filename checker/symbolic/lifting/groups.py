@@ -1,6 +1,6 @@
-"""Sets of processes as single values, so that they can be keys: an algorithm may keep counters for each group.
+"""Groups: sets of processes as single SMT values, so that an algorithm can use them as keys of its counters.
 
-In a concrete situation a group is an integer, whose bit p - 1 says whether process p is a member.
+In a finite interpretation a group is an integer whose bit p - 1 says whether process p is a member.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ _OF_MESSAGE = t.binding("group", GROUP, [_P], t.or_(DEST(_K, _T, _P), t.eq(_P, _
 
 
 def group_of(sender: Term, number: Term) -> Term:
-    """The group of a message: its sender and its destinations."""
+    """Return the group of a message: its sender and its destinations."""
     return t.substitute(_OF_MESSAGE, {_K: sender, _T: number})
 
 
 def group(p: Term, test: Term) -> Term:
-    """The group of all p that pass the test."""
+    """Return the group of all p that satisfy the test."""
     if test.data == MEMBER and test.args[1] is p and p not in test.args[0].free:
         return test.args[0]
     for goes, is_sender in (test.args, test.args[::-1]) if test.op == "or" and len(test.args) == 2 else ():
@@ -35,10 +35,10 @@ def group(p: Term, test: Term) -> Term:
 
 
 def bits(processes: Iterable[int]) -> int:
-    """A concrete group."""
+    """Encode a set of processes as a concrete group."""
     return sum(1 << (p - 1) for p in set(processes))
 
 
 def members(group_bits: int) -> frozenset[int]:
-    """The processes of a concrete group."""
+    """Return the processes of a concrete group."""
     return frozenset(p + 1 for p in range(group_bits.bit_length()) if group_bits >> p & 1)

@@ -1,4 +1,4 @@
-"""The built-in functions, and the methods of tuples, sets and dicts, on lifted values."""
+"""Symbolic execution of built-in functions, and of the methods of tuples, lists, sets and dicts."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ CHANGES = (
     "difference_update",
     "intersection_update",
 )
-"""The methods that change a collection in place; they are understood as statements."""
+"""The methods that change a collection in place. They are supported only as statements."""
 NOTHING = Row(tuple, ())
 INSTEAD = dict.fromkeys(("Counter", "defaultdict"), "use a dict, and .get(key, default)") | {
     "deque": "use a list",
@@ -58,10 +58,10 @@ STEP_NAME = v.Opaque("the name of a Step")
 
 
 class Library(Aggregates):
-    """Calls of everything that is not written in Python."""
+    """The layer of the interpreter that calls built-in and standard-library functions."""
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """function(*args, **keywords), for a built-in function or a record's class."""
+        """Evaluate `function(*args, **keywords)` for a built-in function or a record's class."""
         if type(function) is GenericAlias:
             return self.call(function.__origin__, args, keywords)
         if is_record(function):
@@ -116,7 +116,7 @@ class Library(Aggregates):
         return found(*args, **keywords)
 
     def attribute(self, owner: Value, name: str) -> Value:
-        """owner.name."""
+        """Evaluate `owner.name`."""
         raise NotImplementedError
 
     def format_values(self, values: list[Value]) -> v.Formatted:
@@ -283,7 +283,7 @@ class Library(Aggregates):
         return _record(record.kind, tuple(changes.get(n, old) for n, old in zip(names, record.items, strict=True)))
 
     def method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """value.name(*args, **keywords), for a method that changes nothing."""
+        """Evaluate `value.name(*args, **keywords)` for a method that mutates nothing."""
         if isinstance(value, str):
             if keywords or set("{}") & set(value.replace("{}", "", sum(not isinstance(x, Spread) for x in args))):
                 raise Outside("this use of format is not understood", "write an f-string")
@@ -323,7 +323,7 @@ class Library(Aggregates):
         return self.binary(op, value, Many(set, tuple(b for outer in v.branches(sets) for b in nested(outer))))
 
     def changed(self, value: Value, name: str, args: list[Value]) -> Value:
-        """The collection after the statement value.name(*args)."""
+        """Return the collection after the statement `value.name(*args)`."""
         if name == "clear" and not args and v.is_a(value, list, set, dict):
             return (Row if value.kind is list else Many)(value.kind, ())
         if name.endswith("_update") and v.is_a(value, set):
@@ -366,14 +366,14 @@ def _try_formatting(value: object) -> None:
 
 
 def _reduced(function: Any, items: Any, result: Any) -> Any:
-    """`functools.reduce`, as code that the interpreter reads."""
+    """Reimplement `functools.reduce` as Python code that the interpreter can execute."""
     for item in items:
         result = function(result, item)
     return result
 
 
 def _record(kind: Any, parts: tuple[Value, ...]) -> Row:
-    """A record. A Step loses its name, which matters only to the reader of a trace."""
+    """Build a record. A Step loses its name, which matters only to the reader of a trace."""
     return Row(kind, (*parts[:-1], STEP_NAME) if kind is Step else parts)
 
 

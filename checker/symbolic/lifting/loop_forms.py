@@ -1,4 +1,4 @@
-"""Different ways to write a `while` loop, rewritten to one: it tests inside, ends by `break`, and returns after."""
+"""Rewrites `while` loops over a buffer to one normal form: test inside, exit by `break`, and return after the loop."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from .scopes import Scope
 
 
 def body_with_test(loop: ast.While) -> list[ast.stmt]:
-    """The body of a loop `while True` that does the same."""
+    """Return the body of an equivalent `while True` loop."""
     return [ast.copy_location(ast.If(loop.test, [], [ast.copy_location(ast.Break(), loop)]), loop), *loop.body]
 
 
 def normalised(statements: Sequence[ast.stmt], scope: Scope) -> list[ast.stmt]:
-    """Statements that do the same, with the loops among them rewritten."""
+    """Return equivalent statements in which the `while` loops are in normal form."""
     found: list[ast.stmt] = []
     for node in statements:
         if not isinstance(node, ast.While) or node.orelse:
@@ -42,7 +42,7 @@ def _alike(a: ast.AST, b: ast.AST) -> bool:
 
 
 def _returning_after(loop: ast.While) -> list[ast.stmt]:
-    """A loop that only one `return` ends, as a loop with `break` and that `return`."""
+    """Rewrite a loop whose only exit is one `return` as a loop with `break`, followed by that `return`."""
     exits: list[ast.stmt] = []
 
     def visit(block: list[ast.stmt]) -> None:
@@ -62,7 +62,7 @@ def _returning_after(loop: ast.While) -> list[ast.stmt]:
 
 
 def _removing_at_once(body: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
-    """The body of a loop, in which an inner `for` takes each entry out of the buffer in the turn that handles it."""
+    """Rewrite a loop body so that an inner `for` removes each buffer entry in the iteration that handles it."""
     for i, node in enumerate(body):
         if isinstance(node, ast.For):
             before, after = (ast.unparse(body[j]) if 0 <= j < len(body) else "" for j in (i - 1, i + 1))
@@ -87,7 +87,7 @@ def _uses(name: str, scope: Scope) -> int:
 
 
 def _by_position(loop: ast.For, scope: Scope) -> ast.For | None:
-    """`for i, p in enumerate(buffer): if ...: del buffer[i]; break`, with `buffer.remove(p)`."""
+    """Rewrite `for i, p in enumerate(buffer): if ...: del buffer[i]; break` to use `buffer.remove(p)`."""
     match loop:
         case ast.For(
             ast.Tuple([ast.Name(i), ast.Name(p) as target]),
@@ -105,7 +105,7 @@ def _by_position(loop: ast.For, scope: Scope) -> ast.For | None:
 
 
 def _by_keeping(before: str, loop: ast.For, after: str, scope: Scope) -> ast.For | None:
-    """`rest = []; for p in buffer: if ...: ... else: rest.append(p)`, and then `buffer = rest`."""
+    """Rewrite `rest = []; for p in buffer: if ...: ... else: rest.append(p)` followed by `buffer = rest`."""
     rest = before.removesuffix(" = []")
     match loop:
         case ast.For(ast.Name(p), ast.Name(buffer), [ast.If(test, yes, no)], []) if after == f"{buffer} = {rest}":
@@ -120,7 +120,7 @@ def _by_keeping(before: str, loop: ast.For, after: str, scope: Scope) -> ast.For
 
 
 def _by_difference(loop: ast.For, after: str, scope: Scope) -> list[ast.stmt]:
-    """`for p in ready: ...`, and then `buffer -= set(ready)`."""
+    """Rewrite `for p in ready: ...` followed by `buffer -= set(ready)`."""
     match loop:
         case ast.For(ast.Name(p), ast.Name(ready), _, []):
             found = re.fullmatch(rf"((\w+) (?:-=|= \2 -) (?:set|frozenset))\({ready}\)", after)
@@ -136,5 +136,5 @@ def _by_difference(loop: ast.For, after: str, scope: Scope) -> list[ast.stmt]:
 
 
 def _ignores(loop: ast.For, names: list[str], scope: Scope) -> bool:
-    """Whether the loop runs each turn to its end, and no turn uses these variables."""
+    """Return whether the loop has no `break` or `continue`, and no iteration uses these variables."""
     return not scopes.jumps(loop.body) and {*scopes.mentioned(*loop.body), *scope.captured}.isdisjoint(names)

@@ -11,7 +11,7 @@ from .stepwise import OUTER, Stepwise
 
 
 def lift_with_loops(model: Model, load: str, interpreter: type[Stepwise] = Stepwise) -> Protocol:
-    """As `lift_protocol`, but each turn of a loop over a buffer is a step. Raises Outside."""
+    """Like `translate_protocol`, but each iteration of a loop over a buffer is a step. Raises Unsupported."""
     protocol, distinct = lift_protocol(model, load, interpreter), dict[object, Handler]()
     same = {loop: distinct.setdefault(_content(loop), loop) for loop in protocol.loops}
     protocol.handlers = [one for one in protocol.handlers if same.get(one, one) is one]
@@ -22,7 +22,7 @@ def lift_with_loops(model: Model, load: str, interpreter: type[Stepwise] = Stepw
 
 
 def _content(loop: Handler) -> object:
-    """All that a handler says, whatever its variables are called: several methods may share a loop in a helper."""
+    """Return a handler's formulas up to variable names, to detect a loop that methods share through a helper."""
     found: list[object] = [loop.place, *(one.formula for one in loop.obligations)]
     for choice in loop.choices:
         found += ["head", *choice.names, choice.formula]

@@ -1,4 +1,8 @@
-"""The interpreter of `for` loops. A loop of unknown length is run once, for any item, and `summaries` sums it up."""
+"""The top layer of the symbolic interpreter, which adds `for` loops.
+
+A loop of known length is unrolled. Any other is executed once, for an arbitrary item, and `LoopSummary` derives the
+effect of all iterations from that one.
+"""
 
 from __future__ import annotations
 
@@ -21,10 +25,10 @@ _serial = count()
 
 
 class Interpreter(Statements):
-    """The whole interpreter: `call` runs a function on lifted values."""
+    """The complete interpreter: `call` executes a function on symbolic values."""
 
     def statement(self, node: ast.stmt) -> Flow:
-        """Run one statement."""
+        """Execute one statement."""
         if not isinstance(node, ast.For) or node.orelse:
             return super().statement(node)
         changed, read = changed_by(node), scopes.mentioned(node.iter)
@@ -54,14 +58,14 @@ class Interpreter(Statements):
         return self._resumed((reached, exits), ast.Break)
 
     def _collected(self, node: ast.For) -> list[str]:
-        """The collections to which the loop adds, and which it never reads."""
+        """Return the collections to which the loop adds, and which it never reads."""
         own = self.scope.variables
         return [
             n for n in changed_by(node) if v.is_a(own.get(n), tuple, list, *v.SETS) and _only_grows(n, node, self.scope)
         ]
 
     def _only_collects(self, node: ast.For) -> bool:
-        """Whether no turn affects another, so that the loop may be cut into several."""
+        """Return whether no iteration affects another, so that the loop may be split into several."""
         changed = set(changed_by(node))
         kept = {n for n, value in self.scope.variables.items() if n in changed and not isinstance(value, Outside)}
         leaves = any(isinstance(n, ast.Break | ast.Return) for n in scopes.own_nodes(node.body))
@@ -73,7 +77,7 @@ class Interpreter(Statements):
         return self._resumed(self.block(node.body), ast.Continue)
 
     def _resumed(self, flow: Flow, kind: type[ast.stmt]) -> Flow:
-        """Go on where a block ends, or is left by `continue` or by `break`."""
+        """Merge the paths that reach the end of a block with those that leave it by `continue`, or by `break`."""
         ends = [(one.test, one.value) for one in flow[1] if one.kind is kind]
         if flow[0] is not t.FALSE:
             ends.append((flow[0], (self.scope.variables, self.scope.owned)))
@@ -81,6 +85,7 @@ class Interpreter(Statements):
         return t.or_(*(test for test, _ in ends)), [one for one in flow[1] if one.kind is not kind]
 
     def _summed_up(self, node: ast.For, items: Many) -> Flow:
+        """Execute a loop of unknown length for an arbitrary item, and apply its summary to the variables."""
         scope, prefix, noted = self.scope, f"loop{next(_serial)} ", len(self.obligations)
         before, owned, changed = dict(scope.variables), dict(scope.owned), changed_by(node)
         if not items.branches:
@@ -89,7 +94,7 @@ class Interpreter(Statements):
         targets = scopes.assigned([node.target])
         carried = _shapes({n: None for n in changed if n in before and n not in (*collected, *targets)}, before)
         unknown = {n: Outside(f"{n} depends on the order of this loop", ORDER_MATTERS).at(self.place) for n in changed}
-        for _ in range(8):  # until the shapes, and what may be changed in place, are the same in every turn
+        for _ in range(8):  # until the shapes, and what may be changed in place, reach a fixed point
             del self.obligations[noted:]
             scope.variables, scope.owned = before | unknown, dict(owned)
             scope.variables |= {n: shapes.generic(shape, prefix + n) for n, shape in carried.items()}
@@ -119,7 +124,7 @@ class Interpreter(Statements):
         first = [c for n, s in carried.items() for c in shapes.cells(s, before[n], prefix + n, self.need)]
         summary = Summary(turn, first, last, stops)
         self.obligations[noted:] = [o._replace(formula=summary.in_turn(o.formula)) for o in self.obligations[noted:]]
-        test, _ = v.mapped(v.pair(turn.test, turn.item), summary.in_turn).items  # no turn affects the item of another
+        test, _ = v.mapped(v.pair(turn.test, turn.item), summary.in_turn).items  # items are independent
         scope.variables, scope.owned = before | unknown, owned
         for name, shape in carried.items():
             if name in summary.understood:
@@ -149,7 +154,7 @@ def _one_branch(items: Many) -> Branch:
 
 
 def _shapes(known: dict[str, shapes.Shape | None], variables: dict[str, Value]) -> dict[str, shapes.Shape]:
-    """The shapes widened by the values of the variables, without the variables that have no shape."""
+    """Widen the shapes by the values of the variables, and omit the variables that have no shape."""
     found = {}
     for name, shape in known.items():
         try:
@@ -167,7 +172,7 @@ def _is_snapshot(node: ast.expr, scope: scopes.Scope) -> bool:
 
 
 def changed_in_place(*code: ast.AST) -> list[str]:
-    """The variables whose collections the code may change in place, once for each such place."""
+    """Return the variables whose collections the code may mutate, once for each mutation."""
     targets = []
     for node in scopes.own_nodes(code):
         if isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load):
@@ -180,13 +185,13 @@ def changed_in_place(*code: ast.AST) -> list[str]:
 
 
 def changed_by(*code: ast.AST) -> list[str]:
-    """The variables that the code may change."""
+    """Return the variables that the code may assign or mutate."""
     yields = [YIELDED for node in scopes.own_nodes(code) if isinstance(node, ast.Yield | ast.YieldFrom)]
     return list(dict.fromkeys([*scopes.assigned(code), *changed_in_place(*code), *yields]))
 
 
 def _only_grows(name: str, loop: ast.For, scope: scopes.Scope) -> bool:
-    """Whether the loop adds to this collection and never reads it."""
+    """Return whether the loop adds to this collection and never reads it."""
     additions = 0
     for node in scopes.own_nodes(loop.body):
         match node:

@@ -10,7 +10,7 @@ from .terms import COUNT, NUMBERED, ONE, RANK, ZERO, Term, and_, eq, forall, imp
 
 
 def axioms_of(term: Term) -> Iterator[Term]:
-    """Formulas about the outermost operator of the term, true for all its arguments."""
+    """Yield the axioms of the term's outermost operator, which hold for all its arguments."""
     if term.op == "greatest":
         yield from _of_each_item(term)
     elif term.op == "sum":
@@ -27,7 +27,7 @@ def axioms_of(term: Term) -> Iterator[Term]:
 
 
 def _of_each_item(greatest: Term) -> Iterator[Term]:
-    """The axiom of a maximum again for each item, as in max(f(k) for k in ...): Z3 would not think of trying f(k)."""
+    """Instantiate the axiom of a maximum for each item, as in max(f(k) for k in ...): Z3 would not try f(k)."""
     top = terms.rebuilt(greatest, [terms.fresh(a.sort) for a in greatest.args])
     (number,), body = terms.opened(top)
     is_greatest = terms.and_(terms.le(number, top), terms.substitute(body, {number: top}))
@@ -38,7 +38,7 @@ def _of_each_item(greatest: Term) -> Iterator[Term]:
 
 
 def _of_sum(term: Term) -> Iterator[Term]:
-    """A sum without positive items is not positive, and one without negative items is at least each item."""
+    """Yield axioms: a sum without positive items is not positive; one without negative items bounds each item."""
     whole = terms.rebuilt(term, [terms.fresh(a.sort) for a in term.args])
     bound, item = terms.opened(whole)
     yield forall(whole.args, implies(forall(bound, le(item, ZERO)), le(whole, ZERO)))

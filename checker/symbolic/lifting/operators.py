@@ -1,4 +1,7 @@
-"""Python's operators on lifted values, and the conditions under which they raise no error."""
+"""Symbolic execution of Python's operators: arithmetic, comparison, indexing, slicing and iteration.
+
+Where an operation may raise an error, it records an obligation: a side condition that the proof must establish.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ REPLACING = "replace the item of process k with (*V[: k - 1], item, *V[k:]), or 
 
 
 class Obligation(NamedTuple):
-    """A condition without which the code at `place` raises an error, or differs from its formulas."""
+    """A side condition without which the code at `location` raises an error, or differs from its formulas."""
 
     formula: Term
     text: str
@@ -35,7 +38,7 @@ class Obligation(NamedTuple):
 
 @dataclass(eq=False)
 class Slice(Transient):
-    """vector[start:stop], followed by the items `then`."""
+    """The value `vector[start:stop]`, followed by the items `then`."""
 
     vector: Many
     start: Term | None
@@ -44,7 +47,7 @@ class Slice(Transient):
     noun = "a slice of a tuple over the processes"
 
     def items(self) -> Many:
-        """The items, without their order."""
+        """Return the items, without their order."""
         p = t.fresh(t.PROCESS)
         start, stop = (
             t.ite(t.lt(end, t.ZERO), t.arithmetic("+", t.COUNT, end), end)
@@ -55,7 +58,7 @@ class Slice(Transient):
 
 
 class Operators:
-    """The lowest layer of the interpreter. `path` is the condition under which the current code runs."""
+    """The lowest layer of the interpreter. `path` is the path condition of the current code."""
 
     def __init__(self) -> None:
         self.path = t.TRUE
@@ -64,11 +67,11 @@ class Operators:
         self.iterators: list[Once] = []
         self.depth = 0
         self.choices: Choices | None = None
-        """Given for a model that is not direct: only such a model may have queues."""
+        """The queue heads taken so far. It is set only for a model that is not direct, as no other may have queues."""
 
     @contextmanager
     def assuming(self, test: Term, loops: int = 0) -> Iterator[None]:
-        """A context for code that runs only if `test` holds, and within so many more loops."""
+        """Execute the block with `test` added to the path condition, and nested in `loops` more loops."""
         before = self.path, self.depth
         self.path, self.depth = t.and_(self.path, test), self.depth + loops
         try:
@@ -77,26 +80,26 @@ class Operators:
             self.path, self.depth = before
 
     def need(self, condition: Term, text: str) -> None:
-        """Leave it to the proof to show that the condition holds here."""
+        """Record the condition as a proof obligation, unless it is valid under the path condition."""
         formula = t.implies(self.path, condition)
         if not valid(formula):
             self.obligations.append(Obligation(formula, text, self.place))
 
     def present(self, value: Value) -> Value:
-        """The value, which must not be None here."""
+        """Return the value without its None case, and require that it is not None here."""
         if isinstance(value, v.Maybe):
             self.need(value.test, "the value is not None")
             return value.value
         return value
 
     def once(self, items: Value) -> Once:
-        """An iterator over these items."""
+        """Create an iterator over these items."""
         require_eager(items)
         self.iterators.append(Once(items, self.depth))
         return self.iterators[-1]
 
     def members(self, value: Value) -> Value:
-        """What iterating gives, as a Row or a Many; an item of a set may be named twice."""
+        """Return the result of iterating, as a SymTuple or a SymCollection. An item of a set may occur twice."""
         value = self.present(value)
         if isinstance(value, Slice):
             return value.items()
@@ -112,21 +115,21 @@ class Operators:
         return value
 
     def items(self, value: Value, kind: Any = tuple) -> Value:
-        """What iterating gives, each item as often as Python gives it, as a collection of this kind."""
+        """Return the result of iterating as a collection of type `kind`, each item as often as Python yields it."""
         found = self.members(value)
         if found.kind is v.Mixed:
             raise Outside("a collection of varying type is iterated", "give it the same type in all cases")
         return replace(without_repeats(found, self.need) if found.kind in SETS else found, kind=kind)
 
     def set_of(self, value: Value, kind: Any = frozenset) -> Many:
-        """frozenset(value), or set(value)."""
+        """Evaluate `frozenset(value)` or `set(value)`."""
         found = v.unordered_branches(self.members(value))
         for branch in found:
             require_hashable(branch.item)
         return Many(kind, found)
 
     def dict_of(self, value: Value) -> Many:
-        """dict(value)."""
+        """Evaluate `dict(value)`."""
         if isinstance(value, Many) and value.kind is dict:
             return value
         if isinstance(value, v.Maybe):
@@ -154,13 +157,13 @@ class Operators:
         return branch._replace(item=v.pair(key, value))
 
     def updated(self, old: Many, new: Many) -> Many:
-        """{**old, **new}."""
+        """Evaluate `{**old, **new}`."""
         require_one_type(self.set_of(old), self.set_of(new))
         both = Many(dict, (*v.branches(new), *v.where(old, lambda item: t.not_(v.contains(new, item.items[0])))))
         return without_repeats(both, self.need) if any(b.bound for b in both.branches) else both
 
     def unpacked(self, value: Value, count: int, star: int | None = None) -> tuple[Value, ...]:
-        """The values that `a, b = value` assigns; `star` is the place of a target such as `*rest`."""
+        """Return the values that `a, b = value` assigns; `star` is the index of a target such as `*rest`."""
         row = self.members(value)
         if star is not None and isinstance(row, Row) and (end := star + len(row.items) - count + 1) >= star:
             return (*row.items[:star], Row(list, row.items[star:end]), *row.items[end:])
@@ -171,7 +174,7 @@ class Operators:
         return row.items
 
     def head(self, items: Value, alone: bool = False) -> Value:
-        """The first item of a sequence. It must be `alone` if that is asked for, or if the order is unknown."""
+        """Return the first item of a sequence. It must be the only one if `alone` is set or the order is unknown."""
         found = list(v.branches(items))
         if not found:
             raise Outside(f"the first item of {v.noun(items)} is taken", "use a loop or a comprehension")
@@ -186,25 +189,25 @@ class Operators:
         return v.first_of([(t.exists(b.bound, b.test), last_item(b)) for b in found])
 
     def process_at(self, index: Value) -> Term:
-        """The process whose item of a vector has this index."""
+        """Return the process that owns this index of a vector."""
         index = v.number(self.present(index))
         if index.op == "const" and index.data < 0:
             index = t.shifted(t.COUNT, index.data)
         return self.process(t.shifted(index, 1), "the index is a process less one")
 
     def process(self, number: Term, text: str) -> Term:
-        """The process with this number. The proof must show that there is one; `text` says so."""
+        """Return the process with this number, and require that it exists; `text` describes that obligation."""
         if number.data != t.RANK and number is not t.ONE:
             self.need(t.and_(t.le(t.ONE, number), t.le(number, t.COUNT)), text)
         return t.numbered(number)
 
     def lookup(self, mapping: Many, key: Value) -> list[tuple[Term, Value]]:
-        """The cases in which a dict has the key, each with the value."""
+        """Return the cases in which a dict has the key, each with the value."""
         require_hashable(key)
         return [(test, item.items[1]) for test, item in v.matching(mapping, lambda item: v.equal(item.items[0], key))]
 
     def item(self, value: Value, index: Value) -> Value:
-        """value[index]."""
+        """Evaluate `value[index]`."""
         if v.is_vector(value) and value.kind is not object:
             return value.at(self.process_at(index))
         if v.is_a(value, dict):
@@ -224,7 +227,7 @@ class Operators:
         return int(index.data % len(row.items))
 
     def with_item(self, value: Value, index: Value, item: Value) -> Value:
-        """The list or dict after value[index] = item."""
+        """Return the list or dict after `value[index] = item`."""
         if v.is_a(value, dict):
             return self.updated(value, Many(dict, (Branch((), t.TRUE, v.pair(index, item)),)))
         if not v.is_a(value, list):
@@ -236,7 +239,7 @@ class Operators:
         return Row(list, (*value.items[:i], item, *value.items[i + 1 :]))
 
     def sliced(self, value: Value, start: Term | None, stop: Term | None) -> Value:
-        """value[start:stop]."""
+        """Evaluate `value[start:stop]`."""
         if v.is_vector(value) and value.kind in (tuple, list):
             return Slice(value, start, stop) if start or stop else value
         if v.is_sequence(value) and all(end is None or end.op == "const" for end in (start, stop)):
@@ -247,7 +250,7 @@ class Operators:
         raise Outside(f"a slice is taken of {v.noun(value)}", REPLACING)
 
     def concatenated(self, kind: Any, parts: Sequence[Value]) -> Value:
-        """The items of several sequences and slices, one after the other."""
+        """Concatenate sequences and slices."""
         result: Value = Row(kind, ())
         for part in parts:
             if isinstance(result, Row) and not result.items:
@@ -283,7 +286,7 @@ class Operators:
         )  # fmt: skip
 
     def binary(self, op: type[ast.operator], a: Value, b: Value) -> Value:
-        """a op b."""
+        """Evaluate the binary operation `a op b`."""
         a, b = self.present(a), self.present(b)
         if v.is_a(a, v.Keys) or v.is_a(b, v.Keys):
             a, b = (self.set_of(x, set) if v.is_a(x, v.Keys, *SETS) else x for x in (a, b))
@@ -321,7 +324,7 @@ class Operators:
         raise Outside(f"{sign} is applied to {v.noun(a)} and {v.noun(b)}")
 
     def compared(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
-        """a op b."""
+        """Evaluate the comparison `a op b`."""
         opposite: dict[Any, Any] = {ast.NotEq: ast.Eq, ast.NotIn: ast.In, ast.IsNot: ast.Is}
         if op in opposite:
             return t.not_(self.compared(opposite[op], a, b))

@@ -1,4 +1,4 @@
-"""The error for code that cannot be lifted."""
+"""The error for model code that symbolic execution cannot translate."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from ...errors import SpecificationError
 
 
 class Outside(SpecificationError):
-    """The model uses something that cannot be lifted: `what` it is, what to write `instead`, and where it stands."""
+    """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source `location`."""
 
     def __init__(self, what: str, instead: str = "proofs/README.md lists what is understood") -> None:
         super().__init__(what)
@@ -14,7 +14,7 @@ class Outside(SpecificationError):
         self.place: tuple[str, int] | None = None
 
     def at(self, place: tuple[str, int]) -> Outside:
-        """This error with a file and a line, unless it has them already."""
+        """Set the file and the line, unless they are already set, and return this error."""
         self.place = self.place or place
         return self
 

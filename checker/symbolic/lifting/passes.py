@@ -1,7 +1,7 @@
-"""A `for` loop that goes once through a queue, and whose turns depend on the entries before them.
+"""Symbolic execution of a `for` loop that scans a queue once, where an iteration depends on the earlier entries.
 
-A turn may append to a list, take entries out of another, set a flag, add to a set, and `break`. What a turn finds in a
-flag or a set is then a statement about the entries ahead of its own.
+An iteration may append to a list, remove entries from another, set a flag, add to a set, and `break`. The value of a
+flag or a set at the start of an iteration is then a formula about the entries ahead of the current one.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ _serial = count()
 
 
 class Passes(MethodRun):
-    """The interpreter with such loops."""
+    """The interpreter that supports scans of a queue."""
 
     def carried(self, node: ast.stmt) -> dict[Place, Value]:
-        """The parts of the variables that have a value, and that the loop may change."""
+        """Return the parts of the variables that have a value and that the loop may change."""
         known = self.scope.variables
         return {at: x for name in changed_by(node) if name in known for at, x in parts(known[name], (name,))}
 
@@ -41,7 +41,7 @@ class Passes(MethodRun):
             self.bind(name, variables.with_parts(self.scope.variables.get(name), new, (name,)))
 
     def statement(self, node: ast.stmt) -> Flow:
-        """Run one statement."""
+        """Execute one statement."""
         if isinstance(node, ast.For) and not node.orelse and isinstance(node.iter, ast.Name | ast.Attribute):
             scope, queue, noted = self.scope, self.value(node.iter), len(self.obligations)
             is_fixed = v.is_a(queue, tuple) or set(scopes.mentioned(node.iter)).isdisjoint(changed_in_place(node))
@@ -56,7 +56,7 @@ class Passes(MethodRun):
         return super().statement(node)
 
     def one_turn(self, node: ast.For, entry: Branch, start: dict[Place, Value]) -> tuple[dict[Place, Value], Term]:
-        """These parts of the variables after a turn, and when it ends with `break`. The scope stays as it is."""
+        """Return the parts in `start` after one iteration, and its `break` condition. The variables are restored."""
         scope, found = self.scope, dict[Place, Value]()
         before, owned = dict(scope.variables), dict(scope.owned)
         self.put(start)
@@ -78,15 +78,15 @@ def _require(holds: bool) -> None:
 
 
 class _Pass:
-    """The turns for the entries of one branch."""
+    """The iterations over the entries of one branch of a queue."""
 
     def __init__(self, run: Passes, node: ast.For, entry: Branch) -> None:
         self.interpreter, self.node, self.entry, self.prefix = run, node, entry, f"loop pass {next(_serial)} "
         self.found: dict[Symbol, Term] = {}
-        """Each flag and set as a turn finds it."""
+        """The value of each flag and set at the start of an iteration."""
 
     def run(self) -> Term:
-        """Give the variables their values after the loop; the result says whether a turn ends with `break`."""
+        """Give the variables their values after the loop; return the formula "some iteration ends with `break`"."""
         run, node, targets = self.interpreter, self.node, scopes.assigned([self.node.target])
         for name in changed_by(node):
             if name in targets or name not in run.scope.variables:
@@ -117,7 +117,7 @@ class _Pass:
         return t.exists(entry.bound, t.and_(entry.test, stops))
 
     def _unknown(self, name: str, first: Value, tried: Value) -> Value:
-        """Any value that a part may have at the beginning of a turn; `tried` is its value after a first turn."""
+        """Return an arbitrary value of a part at the start of an iteration; `tried` is its value after the first."""
         if isinstance(first, Term) and first.sort == t.BOOL:
             return variables.arbitrary(first, name)
         if v.is_a(first, *v.SETS) and tried != first:
@@ -132,14 +132,14 @@ class _Pass:
         return found
 
     def _earlier(self, test: Term) -> Term:
-        """Whether the turn of an entry ahead of this one passes the test."""
+        """Return the formula "the test holds for some entry ahead of this one"."""
         bound, _, _, ahead = self.entry
         other = self.entry._replace(item=test).opened()
         _require(bool(ahead) or not bound)
         return t.exists(other.bound, t.and_(other.test, ahead(*other.bound, *bound), other.item)) if ahead else t.FALSE
 
     def _switch(self, first: Value, start: Value, after: Value) -> tuple[Symbol, Term, Term, Term]:
-        """The function of a flag or a set, when a turn switches it, to which value, and its value before the loop."""
+        """Return a flag's or set's symbol, when an iteration switches it, to which value, and its initial value."""
         shape, symbols = shapes.shape_of(start), sorted(symbols_in(start) - {t.RANK})
         _require(len(symbols) == 1 and shapes.join(shape, shapes.shape_of(after)) == shape)
         (symbol,) = symbols
@@ -160,7 +160,7 @@ class _Pass:
         return term
 
     def _sequence(self, first: Value, start: Many, after: Value, name: str) -> Value:
-        """A list after all turns."""
+        """Return the value of a list after all iterations."""
         (own,), entry, (kept, added) = start.branches, self.entry, variables.kept_and_added(start, after)
         if not added and not any(v.branches(first)):
             return first
@@ -174,7 +174,7 @@ class _Pass:
             return Many(first.kind, left, ordered=v.is_ordered(first))
         if not added:
             return first
-        if own.item is not variables.UNKNOWN:  # later turns have read the new items as they read the old ones
+        if own.item is not variables.UNKNOWN:  # later iterations have read the new items as they read the old ones
             shape = shapes.shape_of(own.item)
             _require(all(shapes.join(shape, shapes.shape_of(b.item)) == shape for b in added))
         alike = len({shapes.shape_of(b.item) for b in added}) == 1
@@ -190,14 +190,14 @@ class _Pass:
         return Many(first.kind, (*v.branches(first), *more), ordered=in_order and v.is_ordered(first))
 
     def _filtered(self, branch: Branch, kept: Term, own: Branch, name: str) -> Branch:
-        """The items of a branch that no turn takes out. `kept` says that of one turn and of the item of `own`."""
+        """Return the items of a branch that no iteration removes. `kept` says that one iteration keeps `own`'s item."""
         entry = self.entry
         with self.interpreter.assuming(branch.test):
             shape, position = shapes.shape_of(own.item), own.test.data.axes
             item = list(shapes.cells(shape, branch.item, f"{name}.item", self.interpreter.need, position))
         kept = self._in_turn(t.expand(kept, {own.test.data: t.TRUE} | {cell.symbol: cell.value for cell in item}))
         stays = t.forall(entry.bound, t.implies(entry.test, kept))
-        if branch.ahead and branch.ahead == entry.ahead:  # usually a turn takes out its own entry only
+        if branch.ahead and branch.ahead == entry.ahead:  # usually only the current entry is removed
             short = t.substitute(t.implies(entry.test, kept), dict(zip(entry.bound, branch.bound, strict=True)))
             short = t.expand(short, {symbol: symbol(*symbol.axes) for symbol in short.symbols})  # simplifies it
             stays = short if valid(t.implies(branch.test, t.eq(stays, short))) else stays

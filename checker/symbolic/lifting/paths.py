@@ -1,4 +1,4 @@
-"""An interpreter that follows one path through the `if` statements, where the usual one merges both sides."""
+"""Path-by-path symbolic execution: it forks at each `if`, whereas the default interpreter merges both branches."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MOST_PATHS = 40
 
 
 class Path(Passes):
-    """`decisions` says which way each fork goes, and `guard` when the code takes this path."""
+    """Executes one path. `decisions` says which way each fork goes, and `guard` is the condition of the path."""
 
     def __init__(self, load: str, place: tuple[str, int], decisions: Sequence[bool]) -> None:
         super().__init__(load, place)
@@ -29,17 +29,17 @@ class Path(Passes):
         return self.path is t.TRUE and not self.depth
 
     def forks_here(self) -> bool:
-        """Whether an `if` in the current function is a fork."""
+        """Return whether an `if` in the current function forks instead of merging."""
         return self.is_certain
 
     def decide(self) -> bool:
-        """The next decision."""
+        """Return the next decision; beyond the given ones, choose True."""
         self._forks += 1
         self.decisions += [True] * (self._forks - len(self.decisions))
         return self.decisions[self._forks - 1]
 
     def fork(self, test: Term) -> bool:
-        """Whether the test is true on this path."""
+        """Return the value of the test on this path. Take a decision unless the guard determines it."""
         cases = {True: test, False: t.not_(test)}
         for answer, case in cases.items():
             if case is not t.FALSE and valid(t.implies(self.guard, case)):
@@ -48,7 +48,7 @@ class Path(Passes):
         return answer
 
     def need(self, condition: Term, text: str) -> None:
-        """Leave it to the proof to show that the condition holds here."""
+        """Record the condition as a proof obligation under this path's guard."""
         super().need(t.implies(self.guard, condition), text)
 
     def _if(self, test: Term, yes: Sequence[ast.stmt], no: Sequence[ast.stmt]) -> Flow:
@@ -59,7 +59,7 @@ Taken = TypeVar("Taken", bound=Path)
 
 
 def every_path(follow: Callable[[list[bool]], Taken]) -> Iterator[Taken]:
-    """All paths; `follow` takes the first one that begins with the given decisions. Raises Outside."""
+    """Yield all paths; `follow` executes the first one that begins with the given decisions. Raises Unsupported."""
     todo: list[list[bool]] = [[]]
     for given in todo:
         yield (path := follow(given))

@@ -6,15 +6,15 @@ import ast
 from typing import Any
 
 MOST_GUARDS = 6
-"""Each `case ... if` doubles the cases after it."""
+"""The limit on guarded cases, since each `case ... if` duplicates the cases after it."""
 
 
 class _OtherPattern(Exception):
-    """A pattern that has no rewriting, such as one with `*rest`."""
+    """A pattern that cannot be rewritten, such as one with `*rest`."""
 
 
 def as_ifs(node: ast.Match, name: str) -> list[ast.stmt]:
-    """Statements that keep the subject in the variable `name`; none unless all patterns are understood."""
+    """Rewrite `match` as `if` statements, with the subject in `name`; empty if a pattern is unsupported."""
     rest: list[ast.stmt] = []
     if sum(case.guard is not None for case in node.cases) > MOST_GUARDS:
         return []
@@ -30,7 +30,7 @@ def as_ifs(node: ast.Match, name: str) -> list[ast.stmt]:
 
 
 def assignment(name: str, value: ast.expr) -> ast.stmt:
-    """name = value."""
+    """Build the statement `name = value`."""
     return ast.Assign([ast.Name(name, ast.Store())], value)
 
 
@@ -39,7 +39,7 @@ def _constant(value: Any) -> ast.expr:
 
 
 def call(function: Any, *args: Any) -> ast.expr:
-    """A call of the function itself, whatever its name means in the model."""
+    """Build a call of the function object itself, whatever its name means in the model."""
     return ast.Call(_constant(function), list(map(_constant, args)), [])
 
 
@@ -57,7 +57,7 @@ def _is_instance(subject: Any, kind: Any, positional: int, keywords: tuple[str, 
 
 
 def _test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.stmt]) -> ast.expr:
-    """Whether the subject fits. The assignments that follow if it does are added to `bindings`."""
+    """Build the test that the subject matches, and add the pattern's assignments to `bindings`."""
     match pattern:
         case ast.MatchValue(value):
             return ast.Compare(subject, [ast.Eq()], [value])

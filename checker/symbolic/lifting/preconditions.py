@@ -1,4 +1,4 @@
-"""Conditions on the types of operands, without which a built-in operation raises an error or loses a type."""
+"""Type checks on symbolic operands. They reject uses in which a built-in operation would raise or confuse two types."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""The lifting of a *prompt* protocol: copies leave in their `send`, and `receive` delivers its copy or lets it wait.
+"""Translates a *prompt* protocol: copies leave in their `send`, and `receive` delivers its copy or lets it wait.
 
-The proof shows that the protocol is prompt. So no process gets a copy of its own, and code for that case is skipped.
+The proof shows that the protocol is prompt. So no process receives its own copy, and code for that case is skipped.
 """
 
 from __future__ import annotations
@@ -32,35 +32,35 @@ _SETTLED = {
 
 
 class _ToOthers(MethodRun):
-    """The interpreter for a method that gets no packet from its own process, and no copy to relay."""
+    """The interpreter for a method that receives no packet from its own process, and no copy to relay."""
 
     guard = t.TRUE
-    """When the code takes this path, where only one path is followed."""
+    """The condition of the current path, in subclasses that follow only one path."""
 
     def compared(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
-        """a op b."""
+        """Evaluate `a op b`, using the knowledge that packets come from other processes."""
         if (found := super().compared(op, a, b)) in (t.eq(FROM, ME), t.eq(ME, FROM)):
             self.need(t.not_(found), FROM_OTHER)
             return t.FALSE
         return _SETTLED.get(found, found)
 
     def value(self, node: ast.expr) -> Value:
-        """A value that has been tested against None loses its None, so that a signal can carry it."""
+        """Evaluate an expression, and unwrap a value that cannot be None here, so that a signal can carry it."""
         found = super().value(node)
         is_there = isinstance(found, v.Maybe) and valid(t.implies(t.and_(self.guard, self.path), found.test))
         return found.value if is_there else found
 
 
 class _Whole(_ToOthers, RecursiveRun):
-    """Each method is one step, but for its recursive calls."""
+    """Translates each method as one step, except for its recursive calls."""
 
 
 class _Call(_ToOthers, Call):
-    """One path through a method, up to its loop."""
+    """Executes one path through a method, up to its loop."""
 
 
 class _Receipt(_Call):
-    """`receive` puts its packet among the entries of a loop. The first turn delivers it, and is part of the step."""
+    """For a `receive` that buffers its packet and loops: the first iteration delivers it, as part of the step."""
 
     _in_first_turn = False
     _packet: Value = None
@@ -78,7 +78,7 @@ class _Receipt(_Call):
         return super().call(function, args, keywords)
 
     def _offers_packet(self, items: Value) -> bool:
-        """Whether the first turn chooses among packets. The proof must then show that it has only the received one."""
+        """Return whether the first iteration chooses among packets. If so, require the received one alone."""
         if not self._in_first_turn or not all(v.is_a(b.item, Packet) for b in v.branches(items)):
             return False
         self.need(t.and_(v.truth(items), v.subset(items, v.pair(self._packet))), ALONE)
@@ -106,7 +106,7 @@ class _AfterReceipt(Stepwise):
 
 
 def lift_prompt(model: Model, load: str) -> Protocol:
-    """The formulas of a prompt protocol; each turn of a recursion or of a `while` loop is a step. Raises Outside."""
+    """Translate a prompt protocol; each recursive call or `while` iteration is a step. Raises Unsupported."""
     try:
         found = lift_protocol(model, load, _Whole)
     except Outside as error:
@@ -117,7 +117,7 @@ def lift_prompt(model: Model, load: str) -> Protocol:
 
 
 def without_own_copies(model: Model, load: str, protocol: Protocol) -> Protocol:
-    """The protocol for runs without messages to oneself. It is simpler if only such messages fill a buffer."""
+    """Return the protocol for runs without messages to oneself. It is simpler if only those fill a buffer."""
     if protocol.relays or not _relies_on(protocol, ONE_TURN):
         return protocol
     simpler = lift_protocol(model, load, _ToOthers)

@@ -1,4 +1,8 @@
-"""A model that is not direct as formulas: any of its steps may transmit copies and signals, and deliver a message."""
+"""Translates a model with buffers, relays or signals into formulas.
+
+Any step of such a model may transmit copies (a message to one destination) and signals (control messages), and deliver
+a message. Each method becomes a `Handler`, and each step that it can return becomes a `Move`.
+"""
 
 from __future__ import annotations
 
@@ -46,9 +50,9 @@ MOST_KINDS = 12
 
 
 class Transmission(NamedTuple):
-    """One packet for each value of the variables of `branch` that passes its test; `cells` are its control information.
+    """One packet for each assignment to the variables of `branch` that satisfies its test; `cells` are its metadata.
 
-    It is a copy of message `number` of `origin`, or else a signal of the `kind`, an index of `Protocol.signals`.
+    It is a copy of message `number` of `origin`, or else a signal; `kind` then indexes `SymbolicProtocol.signals`.
     """
 
     branch: Branch
@@ -61,9 +65,9 @@ class Transmission(NamedTuple):
 
 @dataclass
 class Move:
-    """One Step that a method gives, for each value of the `bound` variables that passes the `guard`.
+    """One Step that a method returns, for each assignment to the `bound` variables that satisfies the `guard`.
 
-    `cells` are the `state` as functions. The items of `deliveries` are pairs of a process and a number.
+    `cells` are the new `state` as functions. The items of `deliveries` are pairs (sender, number).
     """
 
     bound: tuple[Term, ...]
@@ -75,12 +79,12 @@ class Move:
     transmissions: list[Transmission] = field(default_factory=list)
     deliveries: list[Branch] = field(default_factory=list)
     then: Handler | None = None
-    """The loop with which the same call of the method goes on (see `stepwise`)."""
+    """The loop with which the same call of the method continues (see `buffer_loops`)."""
 
 
 @dataclass(eq=False)
 class Handler:
-    """One method; `signal` has a handler for each `kind`. It is right provided that the `obligations` hold."""
+    """One translated method; `signal` has one for each `kind`. It is exact provided that the `obligations` hold."""
 
     name: str
     kind: int | None
@@ -91,15 +95,15 @@ class Handler:
 
     @property
     def enabled(self) -> Term:
-        """Whether the method gives a step."""
+        """The formula "the method returns a step"."""
         return t.or_(*(t.exists(move.bound, move.guard) for move in self.moves))
 
 
 @dataclass
 class Protocol:
-    """A lifted model with the shapes of its state, of the control information of copies, and of each kind of signal.
+    """A translated model, with the shapes of its state, of the control information, and of each kind of signal.
 
-    Signals are of one kind if they have the same texts and the same layout, as ("ack", 1) and ("ack", 2) have.
+    Signals are of one kind if they have the same strings and the same layout, as ("ack", 1) and ("ack", 2) do.
     """
 
     state: Any = None
@@ -109,19 +113,19 @@ class Protocol:
     relays: bool = False
     """Whether `receive` passes messages on. A copy may then go to a process that is no destination."""
     is_stepwise: bool = False
-    """Whether it comes from `looping.lift_with_loops`."""
+    """Whether loop iterations are separate steps, as `translate_with_loops` makes them."""
 
     def handler(self, name: str, kind: int | None = None) -> Handler:
-        """The handler of a method."""
+        """Return the handler of a method."""
         return next(one for one in self.handlers if (one.name, one.kind) == (name, kind))
 
     @property
     def loops(self) -> list[Handler]:
-        """The handlers whose moves are single turns of a loop."""
+        """The handlers whose moves are single iterations of a loop."""
         return [one for one in self.handlers if one.name == TURN]
 
     def kind_of(self, control: Value) -> int:
-        """The kind of a signal. A new kind is added, or a known one widened, as needed."""
+        """Return the kind of a signal. Add a new kind, or widen the shape of a known one, as needed."""
         shape = shapes.shape_of(control)
         for kind, known in enumerate(self.signals):
             with suppress(Outside):
@@ -135,7 +139,7 @@ class Protocol:
 
 
 class MethodRun(Interpreter):
-    """The interpreter for one method of a model under a load."""
+    """The interpreter for one method of a model under a load (unicast, multicast or broadcast)."""
 
     def __init__(self, load: str, place: tuple[str, int]) -> None:
         super().__init__()
@@ -149,22 +153,22 @@ class MethodRun(Interpreter):
         return super()._len(value)
 
     def statement(self, node: ast.stmt) -> Flow:
-        """Run one statement. An assignment may have `:=` in the parts that always run."""
+        """Execute one statement. An assignment may contain `:=` in the parts that always run."""
         self.scope.testing = self.path if isinstance(node, ast.Assign) else None
         return super().statement(node)
 
     def handlers(self, model: Model, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
-        """Give the handler the moves of its method, and `split` it."""
+        """Compute the handler's moves from its method, and `split` it."""
         handler.moves = list(moves_of(self, model, handler, found))
         return self.split(handler, found)
 
     def split(self, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
-        """The handler with this run. A subclass may move parts of the handler's steps into further handlers."""
+        """Return the handler with this interpreter. A subclass may move parts of its steps into further handlers."""
         return [(handler, self)]
 
 
 def lift_protocol(model: Model, load: str, interpreter: type[MethodRun] = MethodRun) -> Protocol:
-    """The formulas of a model under a load. Raises Outside, with the file and the line of what is not understood."""
+    """Translate a model under a load. Raises Unsupported, with the file and line of the offending code."""
     require_causal_steps(model)
     found = Protocol()
     for _ in range(10):  # an empty queue shows its shape only after some steps, and cannot be read until then
@@ -207,7 +211,7 @@ def _methods(found: Protocol) -> Iterator[tuple[str, int | None]]:
 
 
 def moves_of(run: Interpreter, model: Model, handler: Handler, found: Protocol, path: str = STATE) -> Iterator[Move]:
-    """Interpret a method for any state, whose functions are named by `path`."""
+    """Execute a method on an arbitrary state, whose functions are named by `path`, and yield its moves."""
     method = run.attribute(model, handler.name)
     if handler.name == "start":
         run.choices = None
@@ -237,7 +241,7 @@ def moves_of(run: Interpreter, model: Model, handler: Handler, found: Protocol, 
 
 
 def widen(found: Protocol, moves: list[Move]) -> None:
-    """Let the shapes of the protocol have room for all that these moves store and transmit."""
+    """Widen the protocol's shapes to cover everything that these moves store and transmit."""
     for move in moves:
         found.state = shapes.join(found.state, shapes.shape_of(move.state, FIXED))
         for one in (branch.item for branch in v.branches(move.packets)):
@@ -266,7 +270,7 @@ def _identity(value: Value) -> tuple[Term, Term]:
 
 
 def _with_true_messages(value: Value) -> Value:
-    """The value, in which each Message outside of collections has the destinations with which it was sent."""
+    """Return the value in which each Message outside collections has the destinations with which it was sent."""
     if v.is_a(value, Message):
         return message(*_identity(value))
     return Row(value.kind, tuple(map(_with_true_messages, value.items))) if isinstance(value, Row) else value
@@ -303,7 +307,7 @@ def _delivery(run: Interpreter, branch: Branch) -> Branch:
 
 
 def layout(shape: Shape, numbers: Iterator[str]) -> str:
-    """A kind of signal in words, such as ("ack", t), with these names for its numbers."""
+    """Format a kind of signal, such as ("ack", t), with these names for its numbers."""
     if isinstance(shape, Fields):
         parts = [layout(part, numbers) for part in shape.parts]
         while parts[-2:] == ["...", "..."]:

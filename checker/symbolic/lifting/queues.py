@@ -1,4 +1,4 @@
-"""The head of a queue, and the queue without it. The head gets variables of its own, which a formula pins down."""
+"""Symbolic execution of `queue[0]` and `queue[1:]`. Fresh variables name the head, and a formula constrains them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from .values import Branch, Many, Outside, Value
 
 
 class Choice(NamedTuple):
-    """Variables, and a formula that some values of them satisfy in every state: they select the head of `branch`."""
+    """Variables that select the head of `branch`, and their constraint, which is satisfiable in every state."""
 
     names: tuple[Term, ...]
     formula: Term
@@ -21,14 +21,14 @@ class Choice(NamedTuple):
 
 
 class Choices:
-    """The heads that one call of a method takes. They may depend on the variables `given`, and on earlier heads."""
+    """The queue heads that one call of a method takes. They may depend on `inputs` and on earlier heads."""
 
     def __init__(self, given: Iterable[Term]) -> None:
         self._given = set(given)
         self.made: dict[tuple[t.Symbol | None, Term], Choice] = {}
 
     def _first(self, branch: Branch) -> tuple[Term, ...]:
-        """The values of a branch's variables at its first item, if it has one; at any item, if it has no order."""
+        """Return the values of a branch's variables at its first item, if any; at any item if it is unordered."""
         bound, test, _, ahead = branch
         if not bound:
             return ()
@@ -48,16 +48,16 @@ class Choices:
         return self.made[key].names
 
     def _heads(self, found: Sequence[Branch]) -> list[tuple[Term, Value]]:
-        """For each branch, whether it has an item, and its first one."""
+        """Return for each branch the formula "it has an item", and its first item."""
         firsts = [dict(zip(b.bound, self._first(b), strict=True)) for b in found]
         return [(t.substitute(b.test, at), v.substitute(b.item, at)) for b, at in zip(found, firsts, strict=True)]
 
     def head(self, found: Sequence[Branch]) -> Value:
-        """The first item of these branches, which must have one."""
+        """Return the first item of these branches, which must not all be empty."""
         return v.first_of(self._heads(found))
 
     def sliced(self, queue: Many, start: Term, stop: Term | None) -> Many:
-        """queue[start:stop], where each end is 0 or 1, or the stop is left out."""
+        """Evaluate `queue[start:stop]`, where each end is 0 or 1, or the stop is omitted."""
         if start not in (t.ZERO, t.ONE) or stop not in (t.ZERO, t.ONE, None) or queue.kind not in (tuple, list):
             raise Outside("a queue is cut elsewhere than behind its head", "use Q[0], Q[1:], or a comprehension")
         found = list(v.branches(queue))

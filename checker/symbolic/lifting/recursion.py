@@ -1,4 +1,10 @@
-"""One call of a recursive function: the form of its result, its turns, and where the method keeps its arguments."""
+"""Translates a function that calls itself to transmit one signal after another into a step that may repeat at any time.
+
+Such a function returns some of its arguments, changed, and a tuple of signals. The calling method must store these
+results unchanged, or else have taken the arguments unchanged from its state. Its step then equals the step without the
+call, followed or preceded by some iterations, each of which is the function's work before its inner call. So a proof
+about any number of iterations covers the method, provided that the recursion terminates.
+"""
 
 from __future__ import annotations
 
@@ -24,10 +30,10 @@ AS_THEY_ARE = "store the results of the recursive function as they are, and tran
 
 @dataclass(eq=False)
 class Recursion:
-    """One outermost call. `carried` has the shapes of the arguments that change, by their positions.
+    """One outermost call. `carried` has the shapes of the arguments that change, by position.
 
-    Its result is a record of the class `kind`; `sources` has for each part the argument that it continues, or else the
-    class of the sequence of signals. The items of `turns` are the changed arguments and the signals of one turn.
+    The result is a record of type `kind`. `sources` gives for each of its parts the argument that it updates, or the
+    type of the sequence of signals. The items of `iterations` are one iteration's changed arguments and signals.
     """
 
     function: FunctionType
@@ -52,23 +58,23 @@ class Recursion:
                 self.carried[i] = shapes.join(known, shapes.shape_of(inner, FIXED))
 
     def has_result(self, way: Term) -> Term:
-        """That the generator gives a result with the number `way`."""
+        """Return the formula "the generator yields a result with the index `alternative`"."""
         return Symbol(f"{self.name} result", (INT,), BOOL)(way)
 
     def has_signal(self, way: Term, place: Term) -> Term:
-        """That this result has a signal at a place."""
+        """Return the formula "this result has a signal at this position"."""
         return Symbol(f"{self.name} result's signals", (INT, INT), BOOL)(way, place)
 
     def values(self, way: Term) -> Row:
-        """The arguments that change, as this result has them."""
+        """Return the changed arguments as they are in this result."""
         return Row(tuple, shapes.generic(self.shape, f"{self.name} result", (way,)).items)
 
     def cells(self, values: Value, name: str = "argument", *at: Term) -> dict[Symbol, Term]:
-        """The functions of the arguments that change, or of the results, defined by these values."""
+        """Define the functions of the changing arguments, or of the results, by these values."""
         return {x.symbol: x.value for x in shapes.cells(self.shape, values, f"{self.name} {name}", _refuse, at)}
 
     def results(self, args: list[Value]) -> Branch:
-        """Any results of a call. Their signals are items that no operation accepts, and that remember the arguments."""
+        """Return arbitrary results of a call. Their signals are opaque items that record the arguments."""
         way, place = t.fresh(INT) if self.generates else t.ZERO, t.fresh(INT)
         signals = Branch(
             (place,), self.has_signal(way, place), Row(object, (self, way, *(args[i] for i in self.carried)))
@@ -84,14 +90,14 @@ def _refuse(condition: Term, text: str) -> None:
 
 
 def results_in(*values: Value) -> set[Symbol]:
-    """The functions in these values that stand for the results of a recursive call."""
+    """Return the functions in these values that stand for the results of a recursive call."""
     return {
         s for s in symbols_in(v.pair(*values)) if s.name.startswith(PREFIX) and s.name.split()[2].startswith("result")
     }
 
 
 class Use:
-    """An alternative (`bound`, `guard`) with the signals of one call among its packets, which it makes if `called`."""
+    """An alternative (`bound`, `guard`) whose packets include the signals of one call; it calls if `called`."""
 
     def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
         found = list(v.branches(packets))
@@ -109,7 +115,7 @@ class Use:
         self.unchanged = self.recursion.cells(self.args, "result", t.variable("axis0", INT))
 
     def skipped(self, value: Value) -> Value:
-        """The value if the call takes no turn."""
+        """Return the value for the case that the call performs no iteration."""
         reads = (read for term in v.terms_of(value) for read in t.applications(term, self.unchanged))
         if any(read.args[0] is not self.way for read in reads):
             raise Outside("several results of a recursive function are combined", AS_THEY_ARE)
@@ -117,12 +123,12 @@ class Use:
 
 
 def has_call(packets: Value) -> bool:
-    """Whether the signals of a recursive call are among the packets."""
+    """Return whether the signals of a recursive call are among the packets."""
     return any(v.is_a(b.item, object) for b in v.branches(packets))
 
 
 def are_equal(a: Value, b: Value) -> bool:
-    """Whether two values are equal in every state."""
+    """Return whether two values are provably equal in every state."""
     try:
         return valid(v.equal(a, b))
     except Outside:
@@ -130,7 +136,7 @@ def are_equal(a: Value, b: Value) -> bool:
 
 
 def sources_of(recursion: Recursion, results: list[Branch], given: dict[int, Value]) -> list[int | type]:
-    """A guess at what the parts of a result are, from the results that need no inner call. `turn_of` checks it."""
+    """Infer what each part of a result is, from the base cases. `extract_iteration` verifies the inference."""
     for result in (b.item for b in results if isinstance(b.item, Row)):
         found: list[int | type] = []
         for part in result.items:
@@ -145,7 +151,7 @@ def sources_of(recursion: Recursion, results: list[Branch], given: dict[int, Val
 
 
 def turn_of(recursion: Recursion, result: Branch) -> Branch:
-    """The part of a result that comes before the inner call. Raises Outside if something comes after that call."""
+    """Return the part of a result that precedes the inner call. Raises Unsupported if work follows that call."""
     bound, test, item, _ = result
     wrong = Outside("this recursive function changes the result of its inner call, or its results differ in form", FORM)
     if not isinstance(item, Row) or (item.kind, len(item.items)) != (recursion.kind, len(recursion.sources)):
@@ -166,7 +172,7 @@ def turn_of(recursion: Recursion, result: Branch) -> Branch:
 
 
 def stored_in(use: Use, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, Symbol] | None:
-    """For each function of the arguments, the function of the state that gets the result; None unless that is all."""
+    """Map each function of the arguments to the state function that stores its result; None if it has other uses."""
     homes: dict[Symbol, Symbol] = {}
     for argument, result in zip(use.recursion.cells(use.args), use.unchanged, strict=True):
         readers = [s for s, value in after.items() if result in value.symbols]
@@ -179,7 +185,7 @@ def stored_in(use: Use, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, S
 
 
 def taken_from(use: Use, move: Move, heads: list[Term], state: set[Symbol]) -> dict[Symbol, Symbol]:
-    """For each function of the arguments, the function of the state that it is. The move must not read that again."""
+    """Map each function of the arguments to the state function that it equals. The move must not read that again."""
     given = use.recursion.cells(use.args)
     homes = {s: x.data for s, x in given.items() if x.data in state and x.args == s.axes}
     read = symbols_in(v.pair(use.guard, move.state, use.packets, move.delivered, *heads))

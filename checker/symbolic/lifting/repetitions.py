@@ -57,7 +57,7 @@ class RecursiveRun(MethodRun):
         self._plain_calls = 0
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """function(*args, **keywords). Raises Outside."""
+        """Evaluate `function(*args, **keywords)`. Raises Unsupported."""
         if not isinstance(function, FunctionType) or function.__name__ not in function.__code__.co_names:
             return super().call(function, args, keywords)
         within = self._within
@@ -87,7 +87,7 @@ class RecursiveRun(MethodRun):
         return self._any_result(recursion, args)
 
     def statement(self, node: ast.stmt) -> Flow:
-        """Run one statement. While the form of a recursive function's result is sought, its inner call ends a path."""
+        """Execute one statement. While a recursive function's result is being inferred, its inner call ends a path."""
         try:
             return super().statement(self._with_items(node) if isinstance(node, ast.For) else node)
         except _Recurs as error:
@@ -126,7 +126,7 @@ class RecursiveRun(MethodRun):
         return recursion.results(args).item
 
     def _study(self, recursion: Recursion) -> RecursiveRun:
-        """Find the form of the function's result and its turns. Returns the interpreter that has their obligations."""
+        """Infer the form of the function's result and its iterations; return the interpreter with their obligations."""
         for _ in range(8):
             before, run = dict(recursion.carried), RecursiveRun(self.load, place_of(recursion.function))
             given = dict(zip(before, shapes.generic(recursion.shape, f"{recursion.name} argument").items, strict=True))
@@ -146,7 +146,7 @@ class RecursiveRun(MethodRun):
         raise Outside("an argument grows deeper with each call", shapes.STORABLE)
 
     def split(self, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
-        """The handler without the recursive calls, and a handler with the turns of each."""
+        """Return the handler without the recursive calls, and a handler with the iterations of each call."""
         parts: list[tuple[Handler, MethodRun]] = [(handler, self)]
         for i, move in enumerate(handler.moves if self._inner else ()):
             if has_call(move.packets):

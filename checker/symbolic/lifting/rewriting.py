@@ -1,4 +1,7 @@
-"""Statements that the interpreter does not read, rewritten as statements that it reads and that do the same."""
+"""Rewrites Python statements that the symbolic interpreter does not support into equivalent ones that it does.
+
+For example, `match` becomes `if`, for patterns of values, names, sequences and records.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from .patterns import as_ifs, assignment, call
 
 
 def simplified(tree: ast.Module) -> ast.AST:
-    """The module without `match`, `for ... else`, `while` loops that only count, and `setdefault(...).add(...)`."""
+    """Rewrite `match`, `for ... else`, `while` loops that only count, and `setdefault(...).add(...)`."""
     changed: ast.AST = _Rewriter().visit(tree)
     return ast.fix_missing_locations(changed)
 
@@ -53,7 +56,7 @@ def _instead_of(node: ast.AST) -> Iterator[ast.stmt]:
 
 
 def _noting_breaks(body: list[ast.stmt], name: str) -> list[ast.stmt]:
-    """The body of a loop, in which each of its own `break` statements first makes the variable False."""
+    """Rewrite a loop body so that each of its own `break` statements first sets the variable `name` to False."""
     found: list[ast.stmt] = []
     for node in body:
         found += [assignment(name, ast.Constant(False))] if isinstance(node, ast.Break) else []
@@ -66,7 +69,7 @@ def _noting_breaks(body: list[ast.stmt], name: str) -> list[ast.stmt]:
 
 
 def _only_counts(counter: str, stop: ast.expr, body: list[ast.stmt]) -> bool:
-    """Whether each turn reaches the increment or leaves the loop, and changes neither the counter nor its limit."""
+    """Return whether each iteration reaches the increment or exits, and changes neither counter nor limit."""
     inside = [node for statement in body for node in ast.walk(statement)]
     written = [n for n in inside if isinstance(getattr(n, "ctx", None), ast.Store | ast.Del)]
     written += [n.func for n in inside if isinstance(n, ast.Call) and isinstance(n.func, ast.Attribute)]

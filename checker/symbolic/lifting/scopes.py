@@ -1,4 +1,4 @@
-"""What the interpreter keeps while it runs a function: variables, and which lists it may change in place."""
+"""The symbolic interpreter's run-time data: variable scopes, closures and iterators, with helpers for syntax trees."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ YIELDED = "<yielded>"
 
 @dataclass
 class Scope:
-    """The variables of one call or comprehension. A variable that holds an Outside raises it when it is read.
+    """The variables of one call or comprehension. Reading a variable that holds an Unsupported error raises it.
 
-    A list, set or dict is changed by giving its variable a new value. That is right only while no other name reaches
-    it: `owned` says for how many levels of nesting this is certain.
+    Mutating a list, set or dict is modelled as assigning its variable. That is sound only while it has no alias:
+    `owned` gives for each variable the number of nesting levels that are certainly not aliased.
     """
 
     function: FunctionType
@@ -40,9 +40,9 @@ class Scope:
     captured: frozenset[str] = frozenset()
     iterators_before: int = 0
     returns_new: int = 99
-    """For how many levels of nesting each result so far is certainly a new collection."""
+    """The number of nesting levels at which every result so far is certainly a new collection."""
     testing: Term | None = None
-    """While the test of an `if` or a `while` is evaluated, the condition under which that statement runs."""
+    """While the test of an `if` or a `while` is evaluated, the path condition of that statement."""
 
     def is_builtin(self, name: str) -> bool:
         """Return whether no variable hides the built-in of this name."""
@@ -51,7 +51,7 @@ class Scope:
 
 
 class Exit(NamedTuple):
-    """A `return` with its value, or a `continue` or `break` with the variables; `test` says when it is reached."""
+    """A `return` with its value, or a `continue` or `break` with the variables; `test` is its path condition."""
 
     kind: type[ast.stmt]
     test: Term
@@ -77,7 +77,7 @@ class Method(Transient):
 
 @dataclass(eq=False)
 class Once(Transient):
-    """An iterator. Its items are computed at once, so it is `spent` when it is used, or when a variable changes."""
+    """An iterator. Its items are computed eagerly, so it is `spent` once it is used or a variable changes."""
 
     items: Value
     depth: int
@@ -107,7 +107,7 @@ def own_nodes(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
 
 
 def assigned(nodes: Iterable[ast.AST]) -> list[str]:
-    """The names to which these nodes give a value."""
+    """Return the names that these nodes assign."""
     found = list(own_nodes(nodes))
     names = [n.id for n in found if isinstance(n, ast.Name) and not isinstance(n.ctx, ast.Load)]
     return names + [n.name for n in found if isinstance(n, ast.FunctionDef)]
@@ -125,17 +125,17 @@ def local_names(body: Sequence[ast.AST]) -> list[str]:
 
 
 def jumps(nodes: Iterable[ast.AST]) -> bool:
-    """Whether these nodes have a `break` or a `continue`."""
+    """Return whether these nodes contain a `break` or a `continue`."""
     return any(isinstance(node, ast.Break | ast.Continue) for node in own_nodes(nodes))
 
 
 def mentioned(*nodes: ast.AST) -> list[str]:
-    """Each occurrence of a name in these nodes."""
+    """Return each occurrence of a name in these nodes."""
     return [n.id for node in nodes for n in ast.walk(node) if isinstance(n, ast.Name)]
 
 
 def root_of(node: ast.expr) -> tuple[str | None, int]:
-    """("M", 2) for M[i][j]; None in the place of the name where the expression does not begin with one."""
+    """Return ("M", 2) for M[i][j]. The name is None if the expression does not begin with one."""
     if isinstance(node, ast.Subscript) and not isinstance(node.slice, ast.Slice):
         name, depth = root_of(node.value)
         return name, depth + 1
@@ -143,7 +143,7 @@ def root_of(node: ast.expr) -> tuple[str | None, int]:
 
 
 def mutable_depth(value: Value) -> int:
-    """The deepest level at which the value has something that can change; 0 for an immutable value."""
+    """Return the deepest nesting level at which the value is mutable; 0 for an immutable value."""
     if isinstance(value, v.Maybe):
         return mutable_depth(value.value)
     if not isinstance(value, Row | Many):
@@ -154,7 +154,7 @@ def mutable_depth(value: Value) -> int:
 
 
 def lifted(value: Any) -> Value:
-    """A constant of the model's module, or a field of the model, as the interpreter holds it."""
+    """Convert a constant of the model's module, or a field of the model, to a symbolic value."""
     kind = type(value)
     if kind in (int, bool):
         return t.constant(value)

@@ -1,4 +1,7 @@
-"""What is known about the order of a collection's items, and how nested collections pass it on."""
+"""Tracks the order of the items of a symbolic collection, also when nested collections are flattened.
+
+A collection is a list of branches. Each is like a comprehension: an item for all values of some bound variables.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from .values import Branch, Many, Row, Value
 
 
 def leaves(value: Value) -> Iterator[Value]:
-    """The parts of nested tuples, in the order in which Python compares them."""
+    """Yield the parts of nested tuples, in the order in which Python compares them."""
     for part in value.items if v.is_sequence(value) else ():
         yield from leaves(part)
     if not v.is_sequence(value):
@@ -20,30 +23,30 @@ def leaves(value: Value) -> Iterator[Value]:
 
 
 def leading_numbers(value: Value) -> list[Term]:
-    """The numbers with which a value begins. They decide a comparison unless all are equal."""
+    """Return the numbers with which a value begins. They decide a comparison unless all are equal."""
     return [v.number(x) for x in takewhile(lambda x: isinstance(x, Term), leaves(value))]
 
 
 def begins_with_variables(found: Sequence[Branch]) -> bool:
-    """Whether there is one branch, and its items are in ascending order if its variables are."""
+    """Return whether there is one branch, and its items ascend when its bound variables do."""
     if len(found) != 1 or not (bound := found[0].bound):
         return False
     return tuple((t.as_process(x) or t.split(x))[0] for x in leading_numbers(found[0].item)[: len(bound)]) == bound
 
 
 def follows_variables(value: Value) -> bool:
-    """Whether a collection has one branch, whose items come in the ascending order of its variables."""
+    """Return whether a collection has one branch, whose items come in the ascending order of its variables."""
     bounds = [b.bound for b in v.branches(value)]
     return bounds == [()] or (len(bounds) == 1 and (value.vector or value.by_variables))
 
 
 def position(variable: Term) -> Term:
-    """A variable as a number."""
+    """Convert a variable of any sort to an integer term."""
     return t.RANK(variable) if variable.sort == t.PROCESS else v.number(variable)
 
 
 def last_item(branch: Branch) -> Value:
-    """The item of a branch at the greatest values of its variables; any item if it has none."""
+    """Return the item of a branch at the greatest values of its variables; an arbitrary item if it is empty."""
     solution, test = t.solve(branch.bound, branch.test)
     item, left = v.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     for i, x in enumerate(left):
@@ -55,12 +58,12 @@ def last_item(branch: Branch) -> Value:
 
 
 def nested(outer: Branch) -> list[Branch]:
-    """The items of all collections that a branch gives."""
+    """Return the branches for the items of all collections that a branch yields."""
     return [Branch(outer.bound + b.bound, t.and_(outer.test, b.test), b.item) for b in v.branches(outer.item)]
 
 
 def flattened(collections: Value) -> Value:
-    """The items of a collection of collections; their order is kept where it is known."""
+    """Flatten a collection of collections, and preserve the order where it is known."""
     outer = list(v.branches(collections))
     if all(isinstance(b.item, Row) for b in outer):
         if isinstance(collections, Row):

@@ -16,22 +16,22 @@ from .values import Outside, Value
 
 @dataclass(frozen=True)
 class Fixed:
-    """Always the same value: None, a text, the process's own number, or the number of processes."""
+    """The shape of a constant: None, a string, the process's own number, or the number of processes."""
 
     value: Value
 
 
 @dataclass(frozen=True)
 class Scalar:
-    """A truth value, an integer, a group, or the number of a process plus `offset`."""
+    """The shape of a Boolean, an integer, a group, or the number of a process plus `offset`."""
 
     sort: str
     offset: int = 0
     is_key: bool = True
-    """Whether it helps to identify an entry that has it."""
+    """Whether it is part of the key of the entry that contains it."""
 
     def value(self, term: Term) -> Value:
-        """The Python value that a term of this sort stands for."""
+        """Return the symbolic Python value that a term of this sort stands for."""
         if self.sort == t.GROUP:
             return v.members_of(term)
         return t.shifted(t.RANK(term), self.offset) if self.sort == PROCESS else term
@@ -39,20 +39,20 @@ class Scalar:
 
 @dataclass(frozen=True)
 class Fields:
-    """A tuple or a record of known length. The kind Maybe has two parts: whether there is a value, and that value."""
+    """The shape of a tuple or record of known length. For `Maybe`, the parts are a presence flag and the value."""
 
     kind: Any
     parts: tuple[Shape, ...]
 
     def named(self, path: str) -> list[tuple[str, Shape]]:
-        """Each part with its path."""
+        """Return each part with its path."""
         names = field_names(self.kind) or range(len(self.parts))
         return [(f"{path}.{name}", part) for name, part in zip(names, self.parts, strict=True)]
 
 
 @dataclass(frozen=True)
 class Vector:
-    """One item for each process."""
+    """The shape of a sequence with one item for each process."""
 
     kind: Any
     item: Shape
@@ -60,9 +60,9 @@ class Vector:
 
 @dataclass(frozen=True)
 class Entries:
-    """A set, a dict, a queue (the kind is tuple), a sorted tuple (sorted) or another tuple (AnyOrder).
+    """The shape of a set, a dict, a queue (`kind` is tuple), a sorted tuple (sorted) or another tuple (AnyOrder).
 
-    `item` is None while it is empty.
+    `item` is None while the collection has only been seen empty.
     """
 
     kind: Any
@@ -73,12 +73,12 @@ class Entries:
             raise Outside("a part of an entry is None at times, or a text that varies", "write numbers, 0 for none")
 
     def keys(self) -> dict[tuple[int, ...], Scalar]:
-        """The numbers that identify an entry, by their places in it."""
+        """Return the scalars that identify an entry, by their index paths in it."""
         return {place: part for place, part in _scalars(self.item, ()) if self.kind is not dict or place[0] == 0}
 
 
 class AnyOrder(tuple[Any, ...]):
-    """A tuple whose order the formulas forget. It equals each tuple with the same items."""
+    """A tuple whose order the formulas do not track. It equals each tuple with the same items."""
 
     __slots__ = ()
 
@@ -93,12 +93,12 @@ Shape = Fixed | Scalar | Fields | Vector | Entries
 
 
 def field_names(kind: Any) -> tuple[str, ...]:
-    """The fields of a named tuple or a dataclass; none of a plain tuple."""
+    """Return the field names of a named tuple or a dataclass; none for a plain tuple."""
     return tuple(f.name for f in fields(kind)) if is_dataclass(kind) else getattr(kind, "_fields", ())
 
 
 def has_optional(shape: Shape | None) -> bool:
-    """Whether a value of this shape, or a part of it, is None at some times only, or a text that varies."""
+    """Return whether a value of this shape, or a part of it, is optional or a varying string."""
     if isinstance(shape, Vector):
         return has_optional(shape.item)
     return isinstance(shape, Fields) and (
@@ -115,12 +115,12 @@ def _scalars(shape: Shape | None, place: tuple[int, ...]) -> Iterator[tuple[tupl
 
 
 def parts(*shapes: Shape | None) -> Iterator[Shape]:
-    """The shapes with all shapes in them."""
+    """Yield the shapes and all shapes nested in them."""
     for shape in filter(None, shapes):
         yield shape
         yield from parts(*shape.parts) if isinstance(shape, Fields) else parts(getattr(shape, "item", None))
 
 
 def has_groups(*shapes: Shape | None) -> bool:
-    """Whether a set of processes is the key of an entry in one of the shapes."""
+    """Return whether a set of processes is the key of an entry in one of the shapes."""
     return Scalar(t.GROUP) in parts(*shapes)

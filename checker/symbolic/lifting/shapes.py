@@ -1,8 +1,8 @@
-"""The shape of a stored value, and how a value of that shape is a few functions of processes and integers.
+"""Shapes: the inferred types of stored values, and their encoding as uninterpreted functions of processes and integers.
 
-A matrix is one function of two processes. A set of pairs (k, t) is a function that says whether it has the pair. Where
-entries have vectors or sets in them, as in ((k, t), Dests), their numbers are the key and the rest is a function of it.
-A queue is the set of its entries, which must all differ, and a function that says which of two entries is ahead.
+A matrix is one function of two processes. A set of pairs (k, t) is a membership predicate. If entries contain vectors
+or sets, as in ((k, t), Dests), their numbers are the key and the rest is a function of that key. A queue is the set of
+its entries, which must all differ, and a predicate that says which of two entries is ahead.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from .texts import Text, Words, is_word, words_of
 from .values import Branch, Many, Outside, Row, Value
 
 Need = Callable[[Term, str], None]
-"""Notes a condition that the proof must show, with its description."""
+"""A callback that records a proof obligation, with its description."""
 
 
 def _or_none(shape: Shape) -> Fields:
@@ -41,7 +41,7 @@ def _or_none(shape: Shape) -> Fields:
 
 
 def shape_of(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
-    """The shape of a value; the terms `fixed` are expected never to change. Raises Outside where it has none."""
+    """Infer a value's shape; the terms `fixed` are expected never to change. Raises Unsupported if it has none."""
     if value is None or isinstance(value, str) or value in fixed:
         return Fixed(value)
     if isinstance(value, Term):
@@ -64,7 +64,7 @@ def shape_of(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
 
 
 def _entry_shape(item: Value) -> Shape:
-    """The shape of an entry. In g, (g, x) and ((g, k), x), a set of processes g belongs to the key."""
+    """Infer the shape of an entry. In g, (g, x) and ((g, k), x), a set of processes g belongs to the key."""
     shape, processes, group = shape_of(item), Entries(frozenset, Scalar(PROCESS)), Scalar(t.GROUP)
     if not isinstance(shape, Fields) or len(shape.parts) != 2 or isinstance(shape.parts[1], Fields):
         return group if shape == processes else shape
@@ -75,7 +75,7 @@ def _entry_shape(item: Value) -> Shape:
 
 
 def widened(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
-    """The shape that has this value too, for a model without queues: tuples of varying length lose their order."""
+    """Widen a shape to cover this value, for a model without queues: tuples of varying length lose their order."""
     if isinstance(value, Row) and (known is None or (isinstance(known, Fields) and known.kind is value.kind)):
         before = known.parts if known else (None,) * len(value.items)
         if len(before) == len(value.items):
@@ -100,7 +100,7 @@ STORABLE = "store numbers, tuples with one item for each process, frozensets, an
 
 
 def join(a: Shape | None, b: Shape) -> Shape:
-    """The shape that has the values of both. Raises Outside where there is none."""
+    """Return a shape that covers the values of both. Raises Unsupported if there is none."""
     if a is None or a == b or (isinstance(b, Scalar) and a == Scalar(b.sort, is_key=False)):
         return a or b
     a, b = (shape_of(s.value) if isinstance(s, Fixed) else s for s in (a, b))
@@ -130,7 +130,7 @@ def join(a: Shape | None, b: Shape) -> Shape:
 
 
 def has_queue(shape: Shape | None) -> bool:
-    """Whether a value of this shape is a queue, or has one in it."""
+    """Return whether a value of this shape is or contains a queue."""
     if isinstance(shape, Fields):
         return any(map(has_queue, shape.parts))
     is_queue = isinstance(shape, Entries) and shape.kind is tuple
@@ -138,12 +138,12 @@ def has_queue(shape: Shape | None) -> bool:
 
 
 def ahead_in(shape: Entries, path: str) -> Symbol:
-    """The function of two keys of a queue that says whether the first entry is ahead of the second."""
+    """Return the predicate on two keys of a queue that says whether the first entry is ahead of the second."""
     return Symbol(f"{path}.ahead", tuple(key.sort for key in shape.keys().values()) * 2, BOOL)
 
 
 def part_of(value: Value, place: tuple[int, ...]) -> Value:
-    """The part at a place of nested Rows."""
+    """Return the part of nested tuples at a path of indexes."""
     return part_of(value.items[place[0]], place[1:]) if place else value
 
 
@@ -158,7 +158,7 @@ def _read(path: str, at: tuple[Term, ...], sort: str) -> Term:
 
 
 def generic(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value:
-    """Any value of this shape: its contents are unknown functions whose names begin with `path`."""
+    """Return an arbitrary value of this shape, made of uninterpreted functions whose names begin with `path`."""
     if isinstance(shape, Fixed):
         return shape.value
     if isinstance(shape, Scalar):
@@ -194,7 +194,7 @@ def _key_values(shape: Entries, key: tuple[Term, ...]) -> dict[tuple[int, ...], 
 
 
 def _entry(shape: Entries, value: Many, key: tuple[Term, ...], need: Need) -> tuple[Term, Value]:
-    """Whether the collection has an entry with this key, and the entry, or None if it never has."""
+    """Return the formula "the collection has this key", and the entry, or None if it never has the key."""
     parts = _key_values(shape, key)
     keyed = tuple(
         Branch(bound, t.and_(test, *(v.equal(part_of(x, at), k) for at, k in parts.items())), _with_parts(x, parts))
@@ -207,7 +207,7 @@ def _entry(shape: Entries, value: Many, key: tuple[Term, ...], need: Need) -> tu
 
 
 def _single(branch: Branch, need: Need) -> Branch:
-    """A branch for one key. Where it leaves a number open, as in dict(pairs), the proof must show that one fits."""
+    """Narrow a branch for one key to one entry. If a number stays open, as in dict(pairs), require it to be unique."""
     solution, test = t.solve(branch.bound, branch.test)
     item, left = v.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     if [x.sort for x in left] != [INT] or not any(left[0] in term.free for term in v.terms_of(item)):
@@ -218,7 +218,7 @@ def _single(branch: Branch, need: Need) -> Branch:
 
 
 def without_repeats(value: Many, need: Need) -> Many:
-    """A set or a dict as one branch that names each entry once."""
+    """Rewrite a set or a dict as one branch that yields each entry once."""
     if value.distinct or [b.bound for b in value.branches] in ([], [()]):
         return value
     shape = shape_of(value)
@@ -230,7 +230,7 @@ def without_repeats(value: Many, need: Need) -> Many:
 
 @dataclass(frozen=True)
 class Cell:
-    """One function of a stored value: its `value` over its axes, and when the entries around it are `present`."""
+    """The definition of one function of a stored value: its `value`, and when the enclosing entries are `present`."""
 
     symbol: Symbol
     value: Term
@@ -240,7 +240,7 @@ class Cell:
 def cells(
     shape: Shape, value: Value, path: str, need: Need, at: tuple[Term, ...] = (), present: Term = t.TRUE
 ) -> Iterator[Cell]:
-    """The functions of `generic(shape, path)`, defined so that it equals `value`. None stands for an absent entry."""
+    """Define the functions of `arbitrary_value(shape, path)` so that it equals `value`. None is an absent entry."""
     if isinstance(shape, Scalar):
         if value is None:
             value = {BOOL: t.FALSE, INT: t.ZERO, PROCESS: t.variable("me", PROCESS)}[shape.sort]
@@ -295,7 +295,7 @@ def _order(shape: Entries, value: Value, ahead: Symbol) -> Cell:
 
 
 def beside_keys(shape: Entries) -> Shape:
-    """The shape of an entry with nothing in the places of its key."""
+    """Return the shape of an entry with the parts of its key blanked out."""
     keys = shape.keys()
 
     def visit(part: Any, place: tuple[int, ...]) -> Shape:

@@ -1,6 +1,6 @@
-"""Formulas about a few processes and small numbers, as a problem of propositional logic.
+"""Checks formulas for a few processes and small integers, by grounding them to propositional logic.
 
-An answer here proves nothing. It comes quickly and with a counterexample, and so it tells which facts a proof needs.
+A result here proves nothing. But it comes quickly and with a counterexample, so it shows which conjuncts a proof needs.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from .terms import BOOL, INT, PROCESS, Symbol, Term
 YES, NO = 1, -1
 """A literal is the number of a variable or a gate, negated by its sign. Number 1 is the constant true."""
 Cases = dict[int, int]
-"""The values that a term may have, each with the literal that says when."""
+"""The possible values of a term, each with the literal that is true when the term has that value."""
 MOST_GATES = 400_000
 CONFLICTS = 10_000
 _opened = lru_cache(maxsize=4096)(t.opened)
 
 
 class SmallScope:
-    """One solver for many questions. The variables `fixed` have these values; every other unknown is in its domain."""
+    """An incremental SAT solver for one scope. The variables in `fixed` have these values; all others are free."""
 
     def __init__(self, processes: int, numbers: range, fixed: Mapping[Term, int], deadline: float | None) -> None:
         self.domains: dict[str, Sequence[int]] = {PROCESS: range(1, processes + 1), INT: numbers, BOOL: (False, True)}
@@ -52,14 +52,14 @@ class SmallScope:
         self._switches: dict[Term, z3.BoolRef] = {}
 
     def begin(self) -> None:
-        """Start on another subject: the solver forgets its formulas, which would slow it down."""
+        """Make the solver forget the formulas of earlier queries, which would slow it down."""
         if self._count > MOST_GATES // 2:
             self._reset()
         self._solver.reset()
         self._switches, self._asserted = {}, set()
 
     def conflict(self, formulas: Sequence[Term]) -> set[Term] | None:
-        """Some of the formulas that cannot all be true, or None if all can. Raises Undecided and TimeoutError."""
+        """Return an unsatisfiable subset of the formulas, or None if satisfiable. Raises Undecided and TimeoutError."""
         switches = {self._switch(formula).get_id(): formula for formula in formulas}
         names = {name for formula in formulas for name in (*formula.symbols, *formula.free)}
         ranges = sorted({one for name in names for one in self._ranges[name]} - self._asserted)
@@ -75,7 +75,7 @@ class SmallScope:
         return {switches[switch.get_id()] for switch in self._solver.unsat_core()}
 
     def example(self) -> Situations:
-        """The situation in which the formulas of the last question are true."""
+        """Return the interpretation that satisfies the formulas of the last query."""
         tables: Tables = defaultdict(dict)
         for number in map(int, re.findall(r"g(\d+) \(\) Bool\s+true", self._solver.model().sexpr())):
             if number in self._cells:
@@ -127,7 +127,7 @@ class SmallScope:
         return self._unknowns[name, at]
 
     def _either(self, sort: str, options: Iterable[tuple[Iterable[int], Cases]]) -> Cases:
-        """The cases of a term, from options that exclude each other and cover everything."""
+        """Return the cases of a term, from options that are mutually exclusive and exhaustive."""
         ways = defaultdict(list)
         for when, cases in options:
             for value, literal in cases.items():
@@ -190,7 +190,7 @@ class SmallScope:
         return self._either(INT, (((a[x], b[y]), {x + y: YES}) for x, y in product(a, b)))
 
     def _last(self, sort: str, candidates: Cases) -> Cases:
-        """The last of the values whose literal is true, or else the first."""
+        """Encode the last of the values whose literal is true, or else the first."""
         hits = list(candidates.values())
         tops = ([hits[i] if i else YES, *(-hit for hit in hits[i + 1 :])] for i in range(len(hits)))
         return self._either(sort, zip(tops, ({x: YES} for x in candidates), strict=True))

@@ -1,4 +1,8 @@
-"""Terms as SMT-LIB text, and Z3's answer. Z3 is limited by its own count of work, so a busy machine answers alike."""
+"""Decides implications between terms with Z3, by way of SMT-LIB text.
+
+Z3 runs under its deterministic resource limit, so a busy machine gives the same results. Operators that Z3 does not
+know (maxima, sums, groups, process numbers) are axiomatised, and a query gets only the axioms of those that occur.
+"""
 
 from __future__ import annotations
 
@@ -18,19 +22,19 @@ PRELUDE = """(declare-sort Process 0) (declare-sort Group 0)
 (define-fun max ((a Int) (b Int)) Int (ite (<= a b) b a))
 (define-fun min ((a Int) (b Int)) Int (ite (<= a b) a b))"""
 HARD = 1_000_000
-"""A question that so much work leaves open gets a third more, in which Z3 also tries the terms that it takes to be
-irrelevant. That is slower for most questions, and decides some about nested maxima."""
+"""A query that stays undecided at this resource limit gets a third more, with Z3's relevancy filter turned off. That is
+slower for most queries, but decides some about nested maxima."""
 
 
 class Script:
-    """The text of one question. Names are numbered as they occur, so the text does not depend on earlier questions."""
+    """The SMT-LIB text of one query. Names are numbered as they occur, so it does not depend on earlier queries."""
 
     def __init__(self) -> None:
         self.lines = [PRELUDE]
         self._names: dict[Any, str] = {}
 
     def text(self, term: Term, bound: Sequence[Term] = ()) -> str:
-        """A term, each shared part written once; what it needs is declared in `lines`."""
+        """Render a term, with each shared subterm written once, and add the declarations it needs to `lines`."""
         done = {v: str(v.data) for v in bound}
         lets: list[str] = []
 
@@ -72,7 +76,7 @@ class Script:
 
 
 class Reply(NamedTuple):
-    """`follows` is None where Z3 does not know. `used` has the places of the optional hypotheses that a proof used."""
+    """`follows` is None if Z3 cannot decide. `used` has the indexes of the optional hypotheses in the unsat core."""
 
     follows: bool | None
     used: tuple[int, ...] = ()
@@ -80,7 +84,7 @@ class Reply(NamedTuple):
 
 @lru_cache(maxsize=1)
 def _parsed(formulas: tuple[Term, ...], thread: int) -> z3.AstVector:
-    """The formulas in a new context of Z3. Only the same question, asked again with another seed, shares it."""
+    """Parse the formulas in a new Z3 context. Only the same query, repeated with another seed, shares it."""
     script = Script()
     asserted = [f"(assert {script.text(term)})" for term in formulas]
     return z3.parse_smt2_string("\n".join([*script.lines, *asserted]), ctx=z3.Context())
@@ -90,7 +94,7 @@ def decide(
     given: Sequence[Term], goal: Term, optional: Sequence[Term] = (), *, work: int, seed: int = 0,
     deadline: float | None = None,
 ) -> Reply:  # fmt: skip
-    """Whether the hypotheses imply the goal for all values of the free variables, within `work` of Z3's units.
+    """Check whether the hypotheses imply the goal for all values of the free variables, within a resource limit.
 
     Raises TimeoutError after the `deadline`, a time of `time.monotonic()`, and KeyboardInterrupt at Ctrl-C.
     """
@@ -124,5 +128,5 @@ def _reply(formulas: tuple[Term, ...], optional: int, deadline: float | None, **
 
 @lru_cache(maxsize=4096)
 def valid(formula: Term) -> bool:
-    """Whether Z3 shows with little work that the formula is always true."""
+    """Return whether Z3 proves the formula valid within a small resource limit."""
     return formula is not FALSE and decide((), formula, work=100_000).follows is True

@@ -1,4 +1,4 @@
-"""The interpreter of statements and of calls of Python functions. It runs both sides of an `if`, and merges them."""
+"""Symbolic execution of statements and of calls of Python functions. Both branches of an `if` run and are merged."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from .terms import Term
 from .values import Outside, Value
 
 Flow = tuple[Term, list[Exit]]
-"""When a block runs to its end, and the ways in which it is left before."""
+"""The condition under which a block runs to its end, and its early exits."""
 MOST_CALLS, MOST_RECURSIVE_CALLS = 20, 4
 ONE_TURN = "the `while` loop ends after one turn"
 GOES_ON: Flow = (t.TRUE, [])
 
 
 class Statements(Expressions):
-    """Runs statements, but for loops."""
+    """The layer of the interpreter that executes all statements except `for` loops."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -36,7 +36,7 @@ class Statements(Expressions):
         self._new_results: dict[ast.expr, int] = {}
 
     def call_at(self, node: ast.expr, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """The call that this node makes. It is noted whether a helper returns a collection that it has made."""
+        """Evaluate the call at this node, and record whether a helper function returns a new collection."""
         result, inner = (
             self.call(function, args, keywords),
             function.function if isinstance(function, Method) else function,
@@ -46,7 +46,7 @@ class Statements(Expressions):
         return result
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """function(*args, **keywords). Raises Outside."""
+        """Evaluate `function(*args, **keywords)`. Raises Unsupported."""
         if isinstance(function, Method):
             if isinstance(function.function, str):
                 return self.method(function.receiver, function.function, args, keywords)
@@ -95,7 +95,7 @@ class Statements(Expressions):
             self._calls.pop()
 
     def block(self, statements: Sequence[ast.stmt]) -> Flow:
-        """Run statements one after the other."""
+        """Execute statements in sequence."""
         reached, exits = t.TRUE, []
         for statement in statements:
             if reached is not t.FALSE:
@@ -106,7 +106,7 @@ class Statements(Expressions):
         return reached, exits
 
     def statement(self, node: ast.stmt) -> Flow:
-        """Run one statement."""
+        """Execute one statement."""
         match node:
             case ast.Pass() | ast.Expr(ast.Constant()) | ast.AnnAssign(ast.Name(), value=None):
                 pass
@@ -178,7 +178,7 @@ class Statements(Expressions):
         return test
 
     def _while(self, node: ast.While) -> Flow:
-        """Run the loop as an `if`, and leave it to the proof that there is no second turn."""
+        """Execute the loop as an `if`, with the proof obligation that there is no second iteration."""
         test = self._condition(node.test)
         flow = self._if(t.TRUE if test is not t.FALSE and valid(t.implies(self.path, test)) else test, node.body, [])
         if (again := t.and_(test, flow[0])) is not t.FALSE:
@@ -205,7 +205,7 @@ class Statements(Expressions):
         return t.ite(test, *flows), exits
 
     def rejoin(self, ends: list[tuple[Term, Any]]) -> None:
-        """Go on after several branches; each is given by its test, with its variables and what it owns."""
+        """Merge the variables of several branches. Each is given as (condition, (variables, owned))."""
         if not ends:
             return
         variables: dict[str, Value] = {}
@@ -224,20 +224,20 @@ class Statements(Expressions):
         self.scope.owned = {name: min(owned.get(name, 0) for _, (_, owned) in ends) for name in variables}
 
     def kept(self, source: ast.expr) -> Value:
-        """The value of an expression that is stored. The lists that it may share can no longer be changed in place."""
+        """Evaluate an expression whose value will be stored. Lists that it may alias can no longer be mutated."""
         value = self.value(source)
         if scopes.mutable_depth(value) > self._fresh(source):
             self.disown(source)
         return value
 
     def disown(self, source: ast.expr) -> None:
-        """Forbid changes in place of everything that the expression mentions."""
+        """Forbid the mutation of every variable that the expression mentions."""
         for name in scopes.mentioned(source):
             self.scope.owned.pop(name, None)
 
     def _fresh(self, node: ast.expr, within: bool = False) -> int:
-        """For how many levels of nesting the expression certainly makes new collections; it may stand `within`
-        a comprehension."""
+        """Return the number of nesting levels at which the expression certainly creates new collections. `within` says
+        whether it stands in a comprehension."""
         match node:
             case ast.ListComp(inner) | ast.DictComp(_, inner):
                 shadows = {"list", "set", "dict", "sorted", "map"} & set(scopes.assigned(node.generators))
@@ -278,7 +278,7 @@ class Statements(Expressions):
             self.assign(one, value, fresh)
 
     def assign(self, target: ast.expr, value: Value, fresh: int = 0) -> None:
-        """target = value, of which so many levels are new collections."""
+        """Execute `target = value`; the outer `fresh` levels of the value are new collections."""
         match target:
             case ast.Name(name):
                 self.bind(name, value)
@@ -304,7 +304,7 @@ class Statements(Expressions):
         self.scope.variables[name] = value
 
     def _change(self, target: ast.expr, value: Value, fresh: int | None) -> None:
-        """Change the collection `target` in place; so many levels of what is put into it are new collections."""
+        """Replace the mutated collection `target` by `value`; `fresh` levels of the inserted data are new."""
         require_eager(value)
         name, depth = scopes.root_of(target)
         if name is None or self.scope.owned.get(name, 0) <= depth or name in self.scope.captured:
@@ -320,7 +320,7 @@ class Statements(Expressions):
 
 
 def only_if(test: Term, exits: list[Exit]) -> list[Exit]:
-    """The exits of code that runs only if the test holds."""
+    """Add the test to the condition of each exit."""
     return [one._replace(test=t.and_(test, one.test)) for one in exits]
 
 

@@ -1,9 +1,9 @@
-"""A method with a loop over a buffer as several steps: one that skips the loop, and then one for each turn.
+"""Splits a method with a loop over a buffer into several steps: one that skips the loop, then one per iteration.
 
-Between two turns, the state of the process is the one that the method would return if the loop ended there. So each
-variable that the loop carries along must become a field of that state, its *home*, or collect the step's results. A
-turn then reads and changes the state alone, as a step of `internal` does, and the proof lets it happen at any time.
-Other numbers that it reads, such as the sender of the packet, count as arbitrary.
+Between two iterations, the process's state is the one that the method would return if the loop ended there. So each
+loop-carried variable must be stored in a field of that state, its *home*, or collect the step's results. An iteration
+then reads and changes only the state, like a step of `internal`, and the proof lets it happen at any time. Other
+numbers that it reads, such as the sender of the packet, count as arbitrary. Each distinct loop becomes a handler.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ from .variables import Place, parts, recast, symbols_in, with_parts
 Loop = ast.While | ast.For
 BEFORE = "before"
 OUTER = {x: t.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
-"""What a turn calls the variables of the call in which its loop runs."""
+"""The names by which an iteration refers to the variables of the call in which its loop runs."""
 STAY = "the other entries that the inner loop will handle stay as they are"
 IN_STATE = "let the loop use only what the method stores in the state afterwards"
 MAX_WIDENINGS = 8
@@ -47,26 +47,26 @@ class _Widened(Exception):
 
 
 class Call(Path):
-    """One path through a method. `at_loop` runs in the place of its loop."""
+    """Executes one path through a method. The callback `at_loop` runs instead of its loop."""
 
     at_loop: Callable[[Call, Loop], None]
     moves: list[Move]
     first: dict[Place, Value]
-    """What the loop may change, as it is before the first turn."""
+    """The parts of variables that the loop may change, with their values before the first iteration."""
     loop_place: tuple[str, int] | None = None
     queue: Place | None = None
     """For a `for` loop, the variable that holds the entries which are still to come."""
 
     def forks_here(self) -> bool:
-        """Each `if` before the loop is a fork."""
+        """Return whether an `if` forks here, as each one before the loop does."""
         return self.is_certain and not self.loop_place
 
     def block(self, statements: Sequence[ast.stmt]) -> Flow:
-        """Run statements one after the other."""
+        """Normalise the loops among the statements, and execute them in sequence."""
         return super().block(normalised(statements, self.scope))
 
     def statement(self, node: ast.stmt) -> Flow:
-        """Run one statement."""
+        """Execute one statement."""
         if not isinstance(node, Loop) or node.orelse or not self.forks_here():
             return super().statement(node)
         if isinstance(node, ast.For):
@@ -81,14 +81,14 @@ class Call(Path):
 
 
 class Stepwise(MethodRun):
-    """The interpreter that `lift_protocol` takes in order to make each turn of a loop a step."""
+    """The interpreter with which `translate_protocol` makes each loop iteration a step."""
 
     def call_class(self, handler: Handler) -> type[Call]:
-        """The interpreter for one path through the handler's method."""
+        """Return the interpreter class for one path through the handler's method."""
         return Call
 
     def handlers(self, model: Model, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
-        """Give the handler its moves, and make a handler of each loop in it. Raises Outside."""
+        """Compute the handler's moves, and create a handler for each loop in its method. Raises Unsupported."""
 
         def call(decisions: list[bool], at_loop: Callable[[Call, Loop], None] | None = None) -> Call:
             run = self.call_class(handler)(self.load, handler.place, decisions)
@@ -117,26 +117,26 @@ class Stepwise(MethodRun):
 
 
 class _Cut:
-    """The loop on one path. The method runs once to find the homes, and once more to take the turns."""
+    """Translates the loop on one path. The method runs once to find the homes, and again for the iterations."""
 
     def __init__(self, found: Protocol, load: str, place: tuple[str, int]) -> None:
         self.found, self.handler, self.run = found, Handler(TURN, None, place), MethodRun(load, place)
         self.run.choices, self.state = Choices([ME]), shapes.generic(found.state, STATE)
         self.probes: dict[Place, Value] = {}
-        """For the parts that may have a home, any values of their types."""
+        """An arbitrary value for each part that may have a home, to trace where the method stores it."""
         self.shapes: dict[Place, shapes.Shape] = {}
         """The shapes of the probes. They are widened until they cover the result of every iteration."""
         self.results = ResultLists()
         self.lists: dict[Place, Many] = {}
-        """For the parts that collect results, any earlier results."""
+        """Arbitrary earlier contents for each part that collects results."""
         self.homes: dict[Place, Place] = {}
         self.constants: dict[Place, Value] = {}
         self.turns: list[Turn] = []
         self.fills_set = False
-        """Whether a turn adds to a set that was taken to be always empty."""
+        """Whether an iteration adds to a set that was assumed to be always empty."""
 
     def lifted(self, call: Callable[[Callable[[Call, Loop], None]], Call]) -> tuple[Handler, MethodRun]:
-        """The turns as the moves of a handler, with the interpreter that has their obligations."""
+        """Return a handler whose moves are the iterations, and the interpreter that has their obligations."""
         self.fields = dict(parts(self.state))
         for _ in range(MAX_WIDENINGS):
             with suppress(_Widened):
@@ -174,7 +174,7 @@ class _Cut:
         return self.handler, self.run
 
     def need_no_repeats(self, run: Path, values: dict[Place, Value]) -> None:
-        """A list whose home is a set must have no entry twice, or the state would not tell what is in it."""
+        """Require that a list whose home is a set has no duplicates; otherwise the state would not determine it."""
         for at, home in self.homes.items():
             if v.is_a(self.fields[home], *v.SETS) and v.is_a(values[at], list, tuple):
                 bag = replace(values[at], kind=tuple, ascending=True)
@@ -286,7 +286,7 @@ class _Cut:
             raise _Widened
 
     def _results(self, first: dict[Place, Value]) -> dict[Place, Value]:
-        """The lists after every kind of turn has happened, twice over: the marks then show any change of order."""
+        """Return the result lists after each path of the body has run twice, so that any reordering shows."""
         found: dict[Place, Value] = {}
         for at, start in self.lists.items():
             added = [variables.appended(start, turn.results[at]) for turn in self.turns]
@@ -348,7 +348,7 @@ def _has_same_contents(field: Value, value: Value) -> bool:
 
 
 def _closed(term: t.Term) -> t.Term:
-    """The term with variables for the numbers that come from outside the state. Raises Outside for other values."""
+    """Replace the scalars from outside the state by variables. Raises Unsupported for other outside values."""
     foreign = [s for s in term.symbols if s.name.startswith((BEFORE, LOCAL, MARK, CONTROL, SIGNAL))]
     if any(s.name.startswith(MARK) for s in foreign):
         raise Outside("the loop reads the list in which it collects results", "only append to it")

@@ -1,12 +1,11 @@
-"""What a whole loop does to its variables, from what one turn does. Z3 confirms that the order of turns is irrelevant.
+"""Derives the effect of a whole loop from that of one iteration. Z3 confirms that their order is irrelevant.
 
-These kinds of loops are understood:
-
-- Each turn has its own places, as in `V[k] = max(V[k], T[k])`: no other turn reads or writes them.
-- Turns share places, and the turn with the greatest number overrides the others: `top[k] = max(top.get(k, 0), t)`.
-- Turns only switch a truth value in one direction, as in `if late: ready = False`.
-- Turns add to a number, as in `if late: count += 1`.
-- Turns add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
+These kinds of loops are supported:
+- Each iteration has its own indexes, as in `V[k] = max(V[k], T[k])`: no other iteration reads or writes them.
+- Iterations share indexes, and the one with the greatest number wins: `top[k] = max(top.get(k, 0), t)`.
+- Iterations only switch a Boolean in one direction, as in `if late: ready = False`.
+- Iterations add to a number, as in `if late: count += 1`.
+- Iterations add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
 """
 
 from __future__ import annotations
@@ -21,9 +20,9 @@ ORDER_MATTERS = "let each turn read and change only its own items, or use a comp
 
 
 class Summary:
-    """`first` has the cells before the loop, `last` those of each variable after one turn, over the cells before it.
+    """A loop's effect. `first` has the cells before the loop, and `last` each variable's cells after one iteration.
 
-    `stops` says when the turn ends with `break`. `understood` names the variables whose final values are known.
+    `stops` is the condition of `break`. `summarised` names the variables whose final values could be derived.
     """
 
     def __init__(self, turn: Branch, first: list[Cell], last: dict[str, list[Cell]], stops: Term) -> None:
@@ -48,11 +47,11 @@ class Summary:
                 self.final |= {symbol: t.expand(term, self.first) for symbol, term in results.items() if term}
 
     def at_end(self, term: Term) -> Term:
-        """A term over the cells, after the loop."""
+        """Return the value of a term over the cells after the loop."""
         return t.expand(term, self.final)
 
     def in_turn(self, term: Term) -> Term:
-        """A term over the cells, at the beginning of any turn. Raises Outside where earlier turns may affect it."""
+        """Return a term's value at the start of any iteration. Raises Unsupported if earlier ones may affect it."""
         if not self._reads_own(term, self.turn.bound):
             raise Outside("a turn of this loop reads what another turn changes", ORDER_MATTERS)
         return t.expand(term, self.first)
@@ -62,7 +61,7 @@ class Summary:
         return valid(t.implies(t.and_(self.turn.test, cell.present, case), same))
 
     def _key(self, cell: Cell) -> dict[Term, int]:
-        """The variables of the loop that say where a turn writes, each with its axis."""
+        """Return the loop variables that determine where an iteration writes, each with its axis."""
         key: dict[Term, int] = {}
         for x in self.turn.bound:
             for i, axis in enumerate(cell.symbol.axes):
@@ -72,7 +71,7 @@ class Summary:
         return key
 
     def _reads_own(self, term: Term, key: tuple[Term, ...]) -> bool:
-        """Whether the term reads only places that no turn with another key writes."""
+        """Return whether the term reads only indexes that no iteration with another key writes."""
         return all(
             x in self.keys[read.data] and read.args[self.keys[read.data][x]] is x
             for read in t.applications(term, self.moving)
@@ -91,7 +90,7 @@ class Summary:
         return t.substitute(t.ite(test, value, cell.symbol(*axes)), {x: axes[i] for x, i in key.items()})
 
     def _greatest_wins(self, number: Term, symbol: Symbol, group: list[Cell]) -> bool:
-        """Whether two turns with one key, in either order, do the same as the one with the greater number alone."""
+        """Return whether two iterations with one key, in either order, equal the one with the greater number alone."""
         smaller = {number: t.fresh(t.INT)}
         high = {cell.symbol: cell.value for cell in group}
         low = {s: t.substitute(value, smaller) for s, value in high.items()}

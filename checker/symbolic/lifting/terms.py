@@ -1,4 +1,7 @@
-"""Formulas over truth values, integers and processes. Equal formulas are one object, so `is` compares them."""
+"""SMT terms over Booleans, integers and processes, with constructors that simplify.
+
+Terms are hash-consed: equal terms are one object, so `is` compares them.
+"""
 
 from __future__ import annotations
 
@@ -25,14 +28,14 @@ class Term:
 
 
 class Symbol(NamedTuple):
-    """An unknown function, such as a matrix of the state: its name, the sorts of its arguments and of its value."""
+    """An uninterpreted function, such as a matrix of the state: its name, argument sorts and result sort."""
 
     name: str
     takes: tuple[str, ...]
     sort: str
 
     def __call__(self, *args: Term) -> Term:
-        """The function's value at these arguments."""
+        """Apply the function to these arguments."""
         assert tuple(a.sort for a in args) == self.takes, self
         return _term("apply", self.sort, args, self)
 
@@ -43,7 +46,7 @@ class Symbol(NamedTuple):
 
 
 class Binder(NamedTuple):
-    """The inside of a quantifier. `body` mentions only `params`, which the term's arguments fill, and `bound`.
+    """The scope of a quantifier. `body` mentions only `bound` and `params`, which the term's arguments fill.
 
     So a substitution never has to enter a quantifier, and cannot capture a variable.
     """
@@ -69,38 +72,38 @@ def _term(op: str, sort: str, args: tuple[Term, ...] = (), data: Any = None) -> 
 
 
 def constant(value: int) -> Term:
-    """A truth value or an integer."""
+    """Return a Boolean or an integer constant."""
     return _term("const", BOOL if isinstance(value, bool) else INT, (), value)
 
 
 def variable(name: str, sort: str) -> Term:
-    """The variable of this name."""
+    """Return the variable of this name."""
     return _term("var", sort, (), name)
 
 
 def fresh(sort: str) -> Term:
-    """A variable that no term mentions yet."""
+    """Return a variable that no term mentions yet."""
     return variable(f"v{next(_serial)}", sort)
 
 
 TRUE, FALSE, ZERO, ONE = constant(True), constant(False), constant(0), constant(1)
 RANK = Symbol("rank", (PROCESS,), INT)
-"""The number of a process, from 1 to COUNT."""
+"""The number of a process, from 1 to PROCESS_COUNT."""
 COUNT = Symbol("processes", (), INT)()
 FIRST = Symbol("process 1", (), PROCESS)()
 NUMBERED = Symbol("process numbered", (INT,), PROCESS)
-"""The process with this number; some process if the number is not from 1 to COUNT."""
+"""The process with this number; an arbitrary process if the number is not from 1 to PROCESS_COUNT."""
 
 
 def split(term: Term) -> tuple[Term, int]:
-    """An integer term as a sum of a term and a constant."""
+    """Split an integer term into a base term and a constant offset."""
     if term.op == "const":
         return ZERO, term.data
     return (term.args[0], term.args[1].data) if term.op == "+" and term.args[1].op == "const" else (term, 0)
 
 
 def shifted(term: Term, by: int) -> Term:
-    """term + by."""
+    """Return `term + by`."""
     base, offset = split(term)
     if base is ZERO:
         return constant(offset + by)
@@ -108,18 +111,18 @@ def shifted(term: Term, by: int) -> Term:
 
 
 def as_process(term: Term) -> tuple[Term, int] | None:
-    """(p, c) if the term is the number of process p plus the constant c."""
+    """Return (p, c) if the term is the number of process p plus the constant c, and else None."""
     base, offset = split(term)
     return (base.args[0], offset) if base.data == RANK else None
 
 
 def numbered(number: Term) -> Term:
-    """The process with this number."""
+    """Return the process with this number."""
     return number.args[0] if number.data == RANK else FIRST if number is ONE else NUMBERED(number)
 
 
 def arithmetic(op: str, a: Term, b: Term) -> Term:
-    """a op b, for + - * max min, and for div and mod by a positive constant."""
+    """Return `a op b`, for + - * max min, and for div and mod by a positive constant."""
     if a.op == b.op == "const":
         x, y = a.data, b.data
         if op in ("div", "mod"):
@@ -133,7 +136,7 @@ def arithmetic(op: str, a: Term, b: Term) -> Term:
 
 
 def not_(a: Term) -> Term:
-    """The negation."""
+    """Return the negation."""
     return constant(not a.data) if a.op == "const" else a.args[0] if a.op == "not" else _term("not", BOOL, (a,))
 
 
@@ -145,27 +148,27 @@ def _junction(op: str, neutral: Term, terms: Iterable[Term]) -> Term:
 
 
 def and_(*terms: Term) -> Term:
-    """The conjunction."""
+    """Return the conjunction."""
     return _junction("and", TRUE, terms)
 
 
 def or_(*terms: Term) -> Term:
-    """The disjunction."""
+    """Return the disjunction."""
     return _junction("or", FALSE, terms)
 
 
 def implies(a: Term, b: Term) -> Term:
-    """The implication."""
+    """Return the implication."""
     return not_(and_(a, not_(b)))
 
 
 def conjuncts(term: Term) -> tuple[Term, ...]:
-    """The parts of a conjunction; any other term is its own only part."""
+    """Return the parts of a conjunction; any other term is its own only part."""
     return term.args if term.op == "and" else (term,)
 
 
 def eq(a: Term, b: Term) -> Term:
-    """a = b, for terms of one sort."""
+    """Return `a = b`, for terms of one sort."""
     assert a.sort == b.sort
     if a is b or a.op == b.op == "const":
         return constant(a is b)
@@ -182,23 +185,23 @@ def eq(a: Term, b: Term) -> Term:
 
 
 def same(a: Sequence[Term], b: Sequence[Term]) -> Term:
-    """Whether two rows of terms are equal, place by place."""
+    """Return the formula "the two sequences of terms are equal, item by item"."""
     return and_(*(eq(x, y) for x, y in zip(a, b, strict=True)))
 
 
 def le(a: Term, b: Term) -> Term:
-    """a <= b."""
+    """Return `a <= b`."""
     (x, i), (y, j) = split(a), split(b)
     return constant(i <= j) if x is y else _term("<=", BOOL, (a, b))
 
 
 def lt(a: Term, b: Term) -> Term:
-    """a < b."""
+    """Return `a < b`."""
     return not_(le(b, a))
 
 
 def ite(test: Term, a: Term, b: Term) -> Term:
-    """a if test else b."""
+    """Return `a if test else b`."""
     assert a.sort == b.sort
     if test.op == "const" or a is b:
         return b if test is FALSE else a
@@ -214,7 +217,7 @@ def ite(test: Term, a: Term, b: Term) -> Term:
 
 
 def solve(unknowns: Sequence[Term], formula: Term) -> tuple[dict[Term, Term], Term]:
-    """The unknowns that equations of a conjunction determine, and the conjunction with these values put in."""
+    """Solve the equations of a conjunction for the unknowns; return the solution and the substituted formula."""
     for part in conjuncts(formula):
         for left, right in (part.args, part.args[::-1]) if part.op == "=" else ():
             unknown, offset = split(left)
@@ -226,7 +229,7 @@ def solve(unknowns: Sequence[Term], formula: Term) -> tuple[dict[Term, Term], Te
 
 
 def binding(op: str, sort: str, bound: Sequence[Term], body: Term) -> Term:
-    """A quantifier, a maximum, a sum or a group, as it stands."""
+    """Build a quantifier, a maximum, a sum or a group, without simplifying it."""
     outer = tuple(v for v in body.free if v not in bound)
     names = {v: variable(f"b{i}", v.sort) for i, v in enumerate((*outer, *bound))}
     inside = Binder(tuple(names[v] for v in outer), tuple(names[v] for v in bound), substitute(body, names))
@@ -234,7 +237,7 @@ def binding(op: str, sort: str, bound: Sequence[Term], body: Term) -> Term:
 
 
 def exists(bound: Sequence[Term], body: Term) -> Term:
-    """Some values of the variables make the body true."""
+    """Return the existential quantification of the body, simplified."""
     body = solve(bound, body)[1]
     bound = [v for v in bound if v in body.free]
     if not bound:
@@ -246,29 +249,29 @@ def exists(bound: Sequence[Term], body: Term) -> Term:
 
 
 def forall(bound: Sequence[Term], body: Term) -> Term:
-    """All values of the variables make the body true."""
+    """Return the universal quantification of the body, simplified."""
     return not_(exists(bound, not_(body)))
 
 
 def greatest(number: Term, body: Term) -> Term:
-    """The greatest `number` that makes the body true, or any integer if none does. Only finitely many may do so."""
+    """Return the greatest `number` that satisfies the body, or any integer if none does. Only finitely many may."""
     return binding("greatest", INT, (number,), body)
 
 
 def total(bound: Sequence[Term], body: Term) -> Term:
-    """The sum of the body over all values of the variables. It may differ from 0 for finitely many only."""
+    """Return the sum of the body over all values of the variables. Only finitely many summands may be nonzero."""
     return binding("sum", INT, bound, body) if bound and body is not ZERO else body
 
 
 def opened(term: Term) -> tuple[tuple[Term, ...], Term]:
-    """The variables and the body of a quantifier, with fresh names."""
+    """Return the bound variables and the body of a quantifier, with fresh names."""
     params, bound, body = term.data
     names = tuple(fresh(v.sort) for v in bound)
     return names, substitute(body, dict(zip((*params, *bound), (*term.args, *names), strict=True)))
 
 
 def contenders(term: Term) -> Iterator[tuple[tuple[Term, ...], Term, Term]]:
-    """The numbers among which a `greatest` chooses, as (variables, test, value), computed where an equation allows."""
+    """Yield the numbers over which a `greatest` ranges as (variables, test, value), solving equations if possible."""
     (number,), body = opened(term)
     for case in body.args if body.op == "or" else (body,):
         parts = [opened(part) if part.op == "exists" else ((), part) for part in conjuncts(case)]
@@ -281,7 +284,7 @@ _BUILDERS: dict[str, Any] = {"not": not_, "and": and_, "or": or_, "=": eq, "<=":
 
 
 def rebuilt(term: Term, args: Sequence[Term]) -> Term:
-    """The same operator with other arguments."""
+    """Apply the term's operator to other arguments."""
     if term.data == NUMBERED:
         return numbered(*args)
     if term.data is not None:
@@ -290,7 +293,7 @@ def rebuilt(term: Term, args: Sequence[Term]) -> Term:
 
 
 def substitute(term: Term, values: Mapping[Term, Term]) -> Term:
-    """The term with values for variables, all put in at once."""
+    """Substitute terms for variables, simultaneously."""
     done = dict(values)
 
     def visit(t: Term) -> Term:
@@ -302,7 +305,7 @@ def substitute(term: Term, values: Mapping[Term, Term]) -> Term:
 
 
 def expand(term: Term, definitions: Definitions) -> Term:
-    """The term with definitions for functions, all put in at once."""
+    """Replace functions by their definitions, simultaneously."""
     done: dict[Term, Term] = {}
     binders: dict[tuple[str, Binder], tuple[list[Term], Term]] = {}
 
@@ -331,7 +334,7 @@ def expand(term: Term, definitions: Definitions) -> Term:
 
 
 def applications(term: Term, symbols: Iterable[Symbol]) -> Iterator[Term]:
-    """Every place at which the term reads one of these functions, also inside quantifiers."""
+    """Yield every application of one of these functions in the term, also inside quantifiers."""
     wanted, seen, todo = frozenset(symbols), set(), [term]
     while todo:
         t = todo.pop()

@@ -1,4 +1,4 @@
-"""Texts that depend on the state, such as a mode that is "idle" or "busy". Each is one of a few known words."""
+"""Symbolic strings, such as a mode that is "idle" or "busy". Each is one of a few known constants, its *words*."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from .terms import Term
 
 
 class Member(str):
-    """A member of an Enum as a word. It equals that member, and no text."""
+    """A member of an Enum, represented as a word. It equals that member, and no string."""
 
     member: Enum
 
     def __new__(cls, member: Enum) -> Member:
-        """The word for a member."""
+        """Create the word for a member."""
         word = super().__new__(cls, member.name)
         word.member = member
         return word
@@ -36,30 +36,30 @@ class Member(str):
 
 @dataclass(frozen=True)
 class Text:
-    """The first of the `words` whose test holds. The last word needs no test."""
+    """A symbolic string: the first of the `words` whose test holds. The last word needs no test."""
 
     words: tuple[str, ...]
     tests: tuple[Term, ...]
 
 
 class Words(tuple[str, ...]):
-    """The kind of the shape of a Text, whose parts are its tests."""
+    """The `kind` in the shape of a SymString: its possible words. The parts of that shape are the tests."""
 
     __slots__ = ()
 
     def chosen(self, tests: Sequence[object]) -> str:
-        """The word for these values of the tests."""
+        """Return the word for these values of the tests."""
         return next(word for word, test in zip(self, (*tests, True), strict=True) if test)
 
 
 def words_of(*texts: str | Text | Words) -> tuple[str, ...]:
-    """The words that any of the texts may be."""
+    """Return the words that any of the strings may be."""
     each = ((text,) if isinstance(text, str) else text.words if isinstance(text, Text) else text for text in texts)
     return tuple(sorted({word for words in each for word in words}))
 
 
 def is_word(text: str | Text, word: str) -> Term:
-    """text == word."""
+    """Return the formula `string == word`."""
     if isinstance(text, str) or word not in text.words:
         return t.constant(text == word)
     i = text.words.index(word)
@@ -67,11 +67,11 @@ def is_word(text: str | Text, word: str) -> Term:
 
 
 def same_text(a: str | Text, b: str | Text) -> Term:
-    """a == b."""
+    """Return the formula `a == b`."""
     return t.or_(*(t.and_(is_word(a, word), is_word(b, word)) for word in words_of(a)))
 
 
 def text_if(test: Term, a: str | Text, b: str | Text) -> Text:
-    """a if test else b."""
+    """Return the symbolic string `a if test else b`."""
     words = words_of(a, b)
     return Text(words, tuple(t.ite(test, is_word(a, word), is_word(b, word)) for word in words[:-1]))

@@ -1,4 +1,8 @@
-"""A model as a TLA+ module over CausalSystem or CausalTransport, written from the same formulas that Z3 gets."""
+"""Generates a TLA+ module for a model, from the same formulas that Z3 gets.
+
+A direct model (no buffers, relays or signals) extends CausalSystem; any other extends CausalTransport. Under semantic
+order, each step is also an event that names the earlier event on which it depends.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +67,7 @@ RedundantInPacket == NothingRedundantInPacket(PacketFacts)"""
 
 
 def module_text(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
-    """The module `name` for a model with its readings and parameters. Raises Outside."""
+    """Return the text of the module `name` for a model with its readings and parameters. Raises Unsupported."""
     module = _Module(loaded.model) if loaded.model.direct else TransportModule(loaded.model, bounds)
     body = "\n\n".join(module.parts())
     standard = "Integers"
@@ -93,6 +97,7 @@ def module_text(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
 
 
 class _Module:
+    """Generates the definitions of the module for a direct model."""
     base, base_variables = "CausalSystem", "systemVars"
 
     def __init__(self, model: Model) -> None:
@@ -110,7 +115,7 @@ class _Module:
         return Writer(roots, given, f"{msg}.dests", self.variables).definition(f"{name}({parameters})", value)
 
     def _step(self, action: Action, parameters: str, me: str, text: str) -> Iterator[str]:
-        """The new value of each variable that the step changes, and then the step, which begins with `text`."""
+        """Yield the new value of each variable that the step changes, and then the action, which begins with `text`."""
         for variable, (place, path, shape) in self.variables.items():
             if is_unchanged(shape, path, action.cells):
                 text += f"\n    /\\ UNCHANGED {variable}"
@@ -127,7 +132,7 @@ class _Module:
             init += f"\n    /\\ {variable} = [i \\in Procs |-> {variable}_at_start(i)]"
         yield init
         yield from self._semantic_steps() if self.model.semantic else self._steps()
-        with suppress(Outside):  # the model states no facts, or none that can be lifted: TLC leaves Minimality out
+        with suppress(Outside):  # the model states no facts, or none that can be translated: TLC leaves Minimality out
             yield from [
                 self._define("StateFacts", "i", self._facts("state_facts", generic(algorithm.state, STATE))),
                 self._define("PacketFacts", "packet", self._facts("packet_facts", packet(algorithm.control, TO))),

@@ -15,7 +15,7 @@ Happens(i, event_) == events' = [events EXCEPT ![i] = Append(@, event_)]"""
 
 
 class StepText(NamedTuple):
-    """A comment, the name of the guard, the parameters of the step, who takes it, and the first lines of its action."""
+    """An action's comment, the name of its guard, its parameters, the acting process, and its first lines."""
 
     comment: str
     guard: str
@@ -66,7 +66,7 @@ NotStuck == NeverStuck(Ready)"""
 
 
 def system(causal: str, has_internal: bool) -> str:
-    """The end of the module, from the end of one for causal order: Next, fairness and the properties."""
+    """Adapt Next, fairness and the properties from causal order to semantic order."""
     text = causal.partition("TypeOK ==")[0] + PROPERTIES
     if not has_internal:
         return text

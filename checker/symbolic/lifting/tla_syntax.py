@@ -16,12 +16,12 @@ WIDTH = 72
 
 
 def quoted(text: str | None) -> str:
-    """A text, or None, as a string of TLA+."""
+    """Format a string, or None, as a TLA+ string."""
     return json.dumps("none" if text is None else text)
 
 
 def laid_out(head: str, *parts: str, tail: str = "", by: str = "  ") -> str:
-    """The parts after the head: on one line if that is short, and else indented below it."""
+    """Put the parts after the head: on one line if that is short, and else indented below it."""
     line = " ".join((head, *parts)) + tail
     return (
         line if len(line) <= WIDTH and "\n" not in line else "\n".join((head, *(indent(p, by) for p in parts))) + tail
@@ -29,34 +29,34 @@ def laid_out(head: str, *parts: str, tail: str = "", by: str = "  ") -> str:
 
 
 def enclosed(left: str, text: str, right: str) -> str:
-    """The text between two signs, with its lines aligned."""
+    """Put the text between two delimiters, with its lines aligned."""
     return left + text.replace("\n", "\n" + " " * len(left)) + right
 
 
 def joined(sign: str, parts: Sequence[str]) -> str:
-    """The sign ends a line, because TLA+ reads one that begins a line as the bullet of a list."""
+    """Join the parts. The operator ends a line, because TLA+ reads a leading one as the bullet of a list."""
     return laid_out(*(part + sign for part in parts[:-1]), parts[-1], by="") if parts else ""
 
 
 def record(kind: Any, parts: Sequence[str]) -> str:
-    """A record, or a tuple if the kind has no named fields."""
+    """Format a record, or a tuple if the type has no named fields."""
     if names := field_names(kind):
         return enclosed("[", joined(",", [laid_out(f"{n} |->", x) for n, x in zip(names, parts, strict=True)]), "]")
     return enclosed("<<", joined(",", parts), ">>")
 
 
 def selectors(shape: Fields) -> list[str]:
-    """What follows a tuple or a record to select each of its parts."""
+    """Return the suffix that selects each part of a tuple or a record, such as `.name` or `[1]`."""
     return [f".{name}" for name in field_names(shape.kind)] or [f"[{i + 1}]" for i in range(len(shape.parts))]
 
 
 def plus(text: str, offset: int) -> str:
-    """text + offset."""
+    """Format `text + offset`."""
     return f"({text} {'+' if offset > 0 else '-'} {abs(offset)})" if offset else text
 
 
 def access(read: Term, args: Iterator[str], path: str, text: str, shape: Any) -> str:
-    """The expression for a function of the value `text`, which has this path and shape."""
+    """Format the function application `read` as an access to the TLA+ value `text` with this path and shape."""
     if isinstance(shape, Scalar):
         return plus(text, -shape.offset)
     if isinstance(shape, Vector):
@@ -91,7 +91,7 @@ def access(read: Term, args: Iterator[str], path: str, text: str, shape: Any) ->
 
 
 def key_numbers(shape: Shape | None, text: str) -> Iterator[str]:
-    """The expressions for the key of the entry `text`."""
+    """Yield the expressions for the key of the entry `text`."""
     if isinstance(shape, Scalar):
         yield plus(text, -shape.offset)
     for part, selector in zip(shape.parts, selectors(shape), strict=True) if isinstance(shape, Fields) else ():
@@ -99,7 +99,7 @@ def key_numbers(shape: Shape | None, text: str) -> Iterator[str]:
 
 
 def _key(shape: Any, text: str, args: Iterator[str], note: Callable[[tuple[str, str]], None]) -> str | None:
-    """The part `text` of an entry, if it consists of numbers of the key; else None, and its key is noted in pieces."""
+    """Format the part `text` of an entry if it consists only of its key; else `note` the key's pieces, return None."""
     if isinstance(shape, Scalar):
         return plus(next(args), shape.offset)
     if not isinstance(shape, Fields):

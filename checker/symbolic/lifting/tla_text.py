@@ -1,4 +1,7 @@
-"""Lifted values and terms as TLA+ expressions. A process is its number, and a value has the form it has in Python."""
+"""Formats symbolic values and SMT terms as TLA+ expressions, and lays them out in lines.
+
+A process is represented by its number, and a value has the same structure as in Python.
+"""
 
 from __future__ import annotations
 
@@ -34,14 +37,14 @@ class Verbatim(NamedTuple):
 
 
 class Named:
-    """The kind of a Row that becomes a record with these fields."""
+    """The `kind` of a SymTuple that is formatted as a record with these fields."""
 
     def __init__(self, names: tuple[str, ...]) -> None:
         self._fields = names
 
 
 def variables_of(state: Shape) -> dict[str, tuple[tuple[int, ...], str, Shape]]:
-    """The variables for a state, each with its place in the state, its path and its shape."""
+    """Return the TLA+ variables for a state, each with its indexes in the state, its path and its shape."""
     if isinstance(state, Fields) and state.kind is not Maybe and (names := field_names(state.kind)):
         parts = enumerate(state.named(STATE))
         return {variable_name(names[i]): ((i,), *x) for i, x in parts if not isinstance(x[1], Fixed)}
@@ -49,13 +52,13 @@ def variables_of(state: Shape) -> dict[str, tuple[tuple[int, ...], str, Shape]]:
 
 
 def is_unchanged(shape: Shape, path: str, after: Sequence[Cell]) -> bool:
-    """Whether a step with these cells plainly leaves a part of the state as it is."""
+    """Return whether a step with these cells leaves a part of the state syntactically unchanged."""
     return set(cells(shape, generic(shape, path), path, lambda *_: None)) <= set(after)
 
 
 class Writer:
-    """Writes one definition. `roots` has the expression and the shape of each stored value by its path, `given` the
-    expressions of the variables, `dests` that of the message's destinations. No bound name is among the `taken`."""
+    """Formats one definition. `roots` has each stored value's expression and shape by path, `free_names` the free
+    variables' expressions, and `dests` the message's destinations. Bound names avoid the `reserved` ones."""
 
     def __init__(self, roots: Mapping[str, tuple[str, Shape]], given: Names, dests: str, taken: Container[str]) -> None:
         self.roots, self.given, self.dests, self.taken = roots, given, dests, taken
@@ -63,7 +66,7 @@ class Writer:
         self._sizes: dict[Term, int] = {}
 
     def definition(self, head: str, value: Value, choices: Sequence[Choice] = ()) -> str:
-        """`head == value`; long parts, and the keys of the heads of queues, get names in a LET."""
+        """Format `head == value`. Long subterms, and the keys of queue heads, get names in a LET."""
         for number, (bound, _, branch) in enumerate(choices, 1):
             anything = Branch((), f.TRUE, Row(tuple, tuple(f.TRUE if x.sort == BOOL else f.ONE for x in bound)))
             name, keys = f"First_{number}", self._value(Many(tuple, (branch, anything)), self.given)
@@ -149,7 +152,7 @@ class Writer:
         return laid_out(f"Each({queue}, LAMBDA item_ :", item, tail=")")
 
     def _queue(self, ahead: f.Symbol) -> tuple[str, Any]:
-        """The expression and the shape of the collection to which a function belongs."""
+        """Return the expression and the shape of the collection to which a function belongs."""
         path = next(path for path in self.roots if f"{ahead.name}.".startswith(f"{path}."))
         text, shape = self.roots[path]
         while isinstance(shape, Fields):
@@ -173,7 +176,7 @@ class Writer:
         return chosen if item == pattern else laid_out(enclosed("{", item, " :"), f"{pattern} \\in {chosen}", tail="}")
 
     def _size(self, term: Term) -> int:
-        """About how many operators the text has, where a long part counts as its name."""
+        """Estimate the number of operators in the text, where a long subterm counts as its name."""
         if term not in self._sizes:
             parts = [term.data.body] if isinstance(term.data, Binder) else term.args
             self._sizes[term] = bool(parts) + sum(1 if self._is_long(p) else self._size(p) for p in parts)

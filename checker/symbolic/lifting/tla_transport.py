@@ -1,4 +1,7 @@
-"""A model that is not direct as the body of a TLA+ module over CausalTransport. Each method becomes a set of steps."""
+"""Generates the body of a TLA+ module for a model with buffers, relays or signals.
+
+The module extends CausalTransport, and each method of the model becomes an operator that returns a set of steps.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +78,7 @@ class TransportModule:
         self.variables = variables_of(self.protocol.state)
 
     def parts(self) -> Iterator[str]:
-        """The definitions. Raises Outside."""
+        """Yield the definitions. Raises Unsupported."""
         (start, *handlers), init, take = self.protocol.handlers, "Init ==\n    /\\ TransportInit", TAKE
         for variable, (place, _, _) in self.variables.items():
             yield self._writer(start).definition(f"{variable}_at_start(i)", part_of(start.moves[0].state, place))

@@ -1,7 +1,7 @@
-"""One turn of a loop over a buffer, along one path.
+"""Symbolic execution of one iteration of a loop over a buffer, along one path.
 
-Where the code takes one of several entries (`ready[0]`, `min(ready)`, an inner `for`), the turn takes any of them,
-unless they stand in a queue. So the formulas allow more than Python does, and a proof covers every order.
+Where the code takes one of several entries (`ready[0]`, `min(ready)`, an inner `for`), the iteration takes an arbitrary
+one, unless they are in a queue. So the formulas over-approximate Python, and a proof covers every order.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ ONE_ENTRY = "handle one entry in each turn, and leave the inner loop with `break
 
 
 class Turn(Path):
-    """Runs the `body` of a loop in its scope. The variables `lasting` hold parts of the state, or results.
+    """Executes the `body` of a loop in its scope. The `persistent` variables hold parts of the state, or results.
 
-    An inner `for` may handle several entries. Each then counts as a turn of the outer loop, which is right provided
-    that handling one of the entries `offered` leaves the others on offer.
+    An inner `for` may handle several entries. Each then counts as an iteration of the outer loop, which is sound
+    provided that handling one of the entries `offered` leaves the others available.
     """
 
     def __init__(self, outer: Path, body: Sequence[ast.stmt], lasting: Collection[str], decisions: list[bool]) -> None:
@@ -41,16 +41,16 @@ class Turn(Path):
         self.offered: Branch | None = None
         self.goes_on = False
         self.results: dict[Any, Value] = {}
-        """The parts of the variables after the turn, by their places."""
+        """The parts of the variables after the iteration, by their paths."""
         self._heads: dict[int, tuple[Value, Value]] = {}
         self._watched: tuple[Scope, int, set[str], list[Term]] | None = None
 
     def forks_here(self) -> bool:
-        """Only the functions that have a loop over the buffer are followed path by path."""
+        """Return whether an `if` forks here: only functions with a loop over the buffer are followed path by path."""
         return self.is_certain and any(self.scope is scope for scope in self._forking)
 
     def run(self) -> None:
-        """Take the turn."""
+        """Execute the iteration."""
         reached, exits = self.block(self.body)
         if reached.op != "const" or any(one.kind is ast.Return or one.test is not t.TRUE for one in exits):
             raise Outside("the loop returns in several ways", "leave it with `break`, and return after it")
@@ -65,7 +65,7 @@ class Turn(Path):
         return branch.item
 
     def head(self, items: Value, alone: bool = False) -> Value:
-        """The head of a queue, and any item of another sequence."""
+        """Return the head of a queue, or an arbitrary item of another sequence."""
         if alone or self.depth or not _are_entries(items):
             return super().head(items, alone)
         if items.ordered:
@@ -84,12 +84,12 @@ class Turn(Path):
         return self._any_of(items)
 
     def sliced(self, value: Value, start: Term | None, stop: Term | None) -> Value:
-        """value[start:stop]."""
+        """Evaluate `value[start:stop]`."""
         is_copy = start is stop is None and v.is_a(value, list, tuple)
         return value if is_copy else super().sliced(value, start, stop)
 
     def changed(self, value: Value, name: str, args: list[Value]) -> Value:
-        """The collection after the statement value.name(*args)."""
+        """Return the collection after the statement `value.name(*args)`."""
         if name != "remove" or len(args) != 1 or not isinstance(value, Many) or value.kind is not list:
             return super().changed(value, name, args)
         twice = v.several(v.where(value, lambda item: v.equal(item, args[0])))
@@ -97,7 +97,7 @@ class Turn(Path):
         return replace(value, branches=v.where(value, lambda item: t.not_(v.equal(item, args[0]))), vector=False)
 
     def statement(self, node: ast.stmt) -> Flow:
-        """Run one statement."""
+        """Execute one statement."""
         if self._watched:
             scope, depth, names, paths = self._watched
             own = node.test if isinstance(node, ast.If) else node
@@ -120,7 +120,7 @@ class Turn(Path):
         return super().statement(node)
 
     def _search(self, node: ast.For, items: Many) -> Flow:
-        """Run a loop over entries for one of those that have an effect, or for none if there is none."""
+        """Execute an inner loop for one arbitrary entry that has an effect, or for none if no entry has one."""
         (entry,), scope, targets = v.branches(self.items(items)), self.scope, scopes.assigned([node.target])
         live = {name for name, value in scope.variables.items() if not isinstance(value, Outside)}
         watched = live.intersection(changed_by(node)).difference(targets)
@@ -150,7 +150,7 @@ class Turn(Path):
         return {name: Outside(f"{name} depends on the order of this loop", ONE_ENTRY).at(self.place) for name in names}
 
     def _effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term]:
-        """When the body changes a watched variable or leaves the loop; and when the loop goes on."""
+        """Return the conditions that the body changes a watched variable or exits, and that the loop continues."""
         scope, paths = self.scope, list[Term]()
         before, self._watched = (dict(scope.variables), dict(scope.owned)), (scope, 1, watched, paths)
         with self.assuming(entry.test, loops=1):
@@ -159,7 +159,7 @@ class Turn(Path):
         return t.or_(*paths, *(t.and_(entry.test, one.test) for one in exits)), goes_on
 
     def _require_independence(self, node: ast.For, items: Many) -> None:
-        """Raise Outside unless the rest of the outer loop could run between any two turns of this inner one."""
+        """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one."""
         everywhere, here = ([*scopes.assigned(nodes), *changed_in_place(*nodes)] for nodes in (self.body, node.body))
         if self.offered or len(self._forking) > 1 or self.scope is not self._forking[0]:
             raise Outside("a turn has several loops over entries", ONE_ENTRY)
@@ -172,7 +172,7 @@ class Turn(Path):
 
 
 def _are_entries(items: Value) -> bool:
-    """Whether these are records from a set or a queue of the state."""
+    """Return whether these are records from a set or a queue of the state."""
     return isinstance(items, Many) and any(
         isinstance(b.item, Row) and any(s.name.startswith(STATE) and ".entry" not in s.name for s in b.test.symbols)
         for b in items.branches

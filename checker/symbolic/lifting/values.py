@@ -1,7 +1,7 @@
-"""Python values while the number of processes is unknown.
+"""Symbolic Python values for an unknown number of processes, and the basic operations on them.
 
-A number or a truth value is a Term. A tuple, list or record of known length is a Row. Any other collection is a Many.
-None, texts, functions, classes and the model stand for themselves.
+A number or a Boolean is a Term. A tuple, list or record of known length is a SymTuple. Any other collection is a
+SymCollection, a union of comprehensions. None, strings, functions, classes and the model stand for themselves.
 """
 
 from __future__ import annotations
@@ -32,9 +32,9 @@ class Row:
 
 
 class Branch(NamedTuple):
-    """One `item` for each choice of the `bound` variables that passes the `test`.
+    """A comprehension: one `item` for each assignment to the `bound` variables that satisfies the `test`.
 
-    Where the variables are the key of an entry of a stored queue, `ahead` says which of two keys comes first.
+    If the variables are the key of an entry of a stored queue, `ahead` says which of two keys comes first.
     """
 
     bound: tuple[Term, ...]
@@ -43,18 +43,18 @@ class Branch(NamedTuple):
     ahead: t.Symbol | None = None
 
     def opened(self) -> Branch:
-        """The same with fresh variables."""
+        """Return the same branch with fresh bound variables."""
         names = {v: t.fresh(v.sort) for v in self.bound}
         return Branch(tuple(names.values()), t.substitute(self.test, names), substitute(self.item, names), self.ahead)
 
 
 @dataclass(frozen=True)
 class Many:
-    """The items of all branches, in an unknown order; those of a dict are pairs with distinct keys.
+    """A collection of unknown size: the items of all branches, unordered. A dict's are pairs with distinct keys.
 
-    A `vector` has one item for each process, in the order of the processes. A set may name an item twice, unless it is
-    `distinct`. The kind `object` is for collections that can only be searched and iterated, such as a dict's values.
-    An `ordered` sequence has its branches one after the other, and each has at most one item or knows what is `ahead`.
+    A `vector` has one item for each process, in the order of the processes. A set may yield an item twice, unless it is
+    `distinct`. The kind `object` is for collections that can only be searched and iterated, such as a dict's values. In
+    an `ordered` sequence the branches follow each other, and each has at most one item or an `ahead` predicate.
     """
 
     kind: Any
@@ -68,14 +68,14 @@ class Many:
     """Whether it has one branch, whose items come in the ascending order of its variables."""
 
     def at(self, process: Term) -> Value:
-        """The item of a vector that belongs to a process."""
+        """Return the item of a vector that belongs to a process."""
         (bound,), _, item, _ = self.branches[0]
         return substitute(item, {bound: process})
 
 
 @dataclass(frozen=True)
 class Maybe:
-    """`value` if `test` holds, and else None."""
+    """An optional value: `value` if `test` holds, and else None."""
 
     test: Term
     value: Value
@@ -83,13 +83,13 @@ class Maybe:
 
 @dataclass(frozen=True)
 class Truth:
-    """A value of which only the truth is known, such as `entries and t > 0`."""
+    """A value of which only the truthiness is known, such as `entries and t > 0`."""
 
     test: Term
 
 
 class Transient:
-    """Base of the values that cannot be kept in a collection: iterators, local functions, slices."""
+    """The base class of values that cannot be stored in a collection: iterators, local functions, slices."""
 
     noun = "a function"
 
@@ -102,55 +102,55 @@ class Opaque:
 
 
 class Formatted(Transient):
-    """A text with values put into it. It can only become the name of a step."""
+    """A string with interpolated values. It can only become the name of a step."""
 
     noun = "a formatted text"
 
 
 def vector(kind: Any, item: Callable[[Term], Value]) -> Many:
-    """A sequence with `item(p)` for each process p."""
+    """Build a sequence with `item(p)` for each process p."""
     p = t.fresh(PROCESS)
     return Many(kind, (Branch((p,), TRUE, item(p)),), vector=True)
 
 
 def pair(*items: Value) -> Row:
-    """A plain tuple."""
+    """Build a plain tuple."""
     return Row(tuple, items)
 
 
 def is_vector(value: Value) -> bool:
-    """Whether the value has one item for each process."""
+    """Return whether the value has one item for each process."""
     return isinstance(value, Many) and value.vector
 
 
 def is_sequence(value: Value) -> bool:
-    """Whether the value is a tuple or a list of known length."""
+    """Return whether the value is a tuple or a list of known length."""
     return isinstance(value, Row) and issubclass(value.kind, tuple | list)
 
 
 def is_ordered(value: Value) -> bool:
-    """Whether the value is a sequence of known length, or made of such sequences and of stored queues."""
+    """Return whether the value is a sequence of known length, or made of such sequences and of stored queues."""
     return is_sequence(value) or (isinstance(value, Many) and value.ordered)
 
 
 def has_processes(value: Value) -> bool:
-    """Whether the value is a set of processes."""
+    """Return whether the value is a set of processes."""
     return is_a(value, *SETS) and all(isinstance(b.item, Term) and b.item.data == t.RANK for b in value.branches)
 
 
 def members_of(whole: Term, kind: Any = frozenset) -> Many:
-    """The processes of a group."""
+    """Return the processes of a group as a collection."""
     p = t.fresh(PROCESS)
     return Many(kind, (Branch((p,), MEMBER(whole, p), t.RANK(p)),), distinct=True)
 
 
 def is_a(value: Value, *kinds: Any) -> bool:
-    """Whether the value is a collection of exactly one of these classes."""
+    """Return whether the value is a collection of exactly one of these classes."""
     return isinstance(value, Row | Many) and value.kind in kinds
 
 
 def noun(value: Value) -> str:
-    """What a message to the user calls the value."""
+    """Describe the value's type for an error message, as in "a tuple of length 2"."""
     if isinstance(value, Term):
         return "a truth value" if value.sort == BOOL else "a number"
     if isinstance(value, Row | Many):
@@ -167,7 +167,7 @@ def noun(value: Value) -> str:
 
 
 def mapped(value: Value, change: Callable[[Term], Term]) -> Value:
-    """The value with each of its terms changed."""
+    """Return the value with `change` applied to each of its terms."""
     if isinstance(value, Term):
         return change(value)
     if isinstance(value, Row):
@@ -185,7 +185,7 @@ def mapped(value: Value, change: Callable[[Term], Term]) -> Value:
 
 
 def terms_of(value: Value) -> list[Term]:
-    """All terms of a value."""
+    """Return all terms of a value."""
     found: list[Term] = []
 
     def note(term: Term) -> Term:
@@ -197,12 +197,12 @@ def terms_of(value: Value) -> list[Term]:
 
 
 def substitute(value: Value, values: Mapping[Term, Term]) -> Value:
-    """The value with terms for variables."""
+    """Substitute terms for variables throughout the value."""
     return mapped(value, lambda term: t.substitute(term, values))
 
 
 def branches(value: Value) -> Iterator[Branch]:
-    """The branches of a collection, with fresh variables."""
+    """Yield the branches of a collection, with fresh variables."""
     if is_sequence(value):
         return (Branch((), TRUE, item) for item in value.items)
     if isinstance(value, Many):
@@ -216,35 +216,35 @@ def unordered_branches(value: Value) -> tuple[Branch, ...]:
 
 
 def where(value: Value, keep: Callable[[Value], Term]) -> tuple[Branch, ...]:
-    """The branches of a collection, with only the items that pass a test."""
+    """Return the branches of a collection, restricted to the items that satisfy a test."""
     narrowed = (b._replace(test=t.and_(b.test, keep(b.item))) for b in branches(value))
     return tuple(b for b in narrowed if b.test is not FALSE)
 
 
 def some(value: Value, test: Callable[[Value], Term]) -> Term:
-    """Whether an item of the collection passes the test."""
+    """Return the formula "some item of the collection satisfies the test"."""
     return t.or_(*(t.exists(b.bound, b.test) for b in where(value, test)))
 
 
 def contains(value: Value, item: Value) -> Term:
-    """item in value."""
+    """Return the formula `item in value`."""
     return some(value, lambda other: equal(other.items[0] if value.kind is dict else other, item))
 
 
 def subset(a: Value, b: Value) -> Term:
-    """Whether every item of a is an item of b."""
+    """Return the formula "every item of a is an item of b"."""
     return t.not_(some(a, lambda item: t.not_(some(b, lambda other: equal(other, item)))))
 
 
 def number(value: Value) -> Term:
-    """The value as an integer; True is 1."""
+    """Convert the value to an integer term; True is 1."""
     if not isinstance(value, Term):
         raise Outside(f"{noun(value)} is used as a number", "compare and add numbers one by one")
     return t.ite(value, t.ONE, t.ZERO) if value.sort == BOOL else value
 
 
 def truth(value: Value) -> Term:
-    """bool(value)."""
+    """Return the formula `bool(value)`."""
     if isinstance(value, Term):
         return value if value.sort == BOOL else t.not_(t.eq(value, t.ZERO))
     if isinstance(value, Truth):
@@ -257,7 +257,7 @@ def truth(value: Value) -> Term:
 
 
 def optional(value: Value) -> tuple[Term, Value]:
-    """When the value is not None, and what it is then."""
+    """Return the formula "the value is not None", and the value in that case."""
     if isinstance(value, Opaque):
         raise Outside(f"{noun(value)} is compared with None", "only pass it on")
     if isinstance(value, Truth):
@@ -266,13 +266,13 @@ def optional(value: Value) -> tuple[Term, Value]:
 
 
 def _as_groups(a: Value, b: Value) -> list[Term]:
-    """Two sets of processes as groups, if one of them is a key; else nothing."""
+    """Convert two sets of processes to groups if one of them is a key; else return an empty list."""
     is_key = has_processes(a) and has_processes(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
     return [group(p := t.fresh(PROCESS), contains(x, t.RANK(p))) for x in (a, b) if is_key]
 
 
 def equal(a: Value, b: Value) -> Term:
-    """a == b."""
+    """Return the formula `a == b`."""
     if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
         (has_a, a), (has_b, b) = optional(a), optional(b)
         both = FALSE if a is None or b is None else t.and_(has_a, has_b, equal(a, b))
@@ -299,7 +299,7 @@ def equal(a: Value, b: Value) -> Term:
 
 
 def merge(test: Term, a: Value, b: Value) -> Value:
-    """a if test else b."""
+    """Return the value `a if test else b`."""
     if test.op == "const" or a is b or (isinstance(a, str) and a == b):
         return b if test is FALSE else a
     if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
@@ -327,15 +327,15 @@ def merge(test: Term, a: Value, b: Value) -> Value:
 
 
 class Keys:
-    """The kind of the keys of a dict, which the operators of sets accept."""
+    """The `kind` of the keys of a dict, which the set operators accept."""
 
 
 class Mixed:
-    """The kind of a collection whose class depends on a condition. It can be searched, or made into a set."""
+    """The `kind` of a collection whose class depends on a condition. It can be searched, or converted to a set."""
 
 
 def matching(collection: Value, test: Callable[[Value], Term]) -> list[tuple[Term, Value]]:
-    """For each branch, whether an item passes a test of its key, and that item."""
+    """Return for each branch the formula "an item's key satisfies the test", and that item."""
     found = []
     for bound, passes, item, _ in where(collection, test):
         solution, rest = t.solve(bound, passes)
@@ -347,7 +347,7 @@ def matching(collection: Value, test: Callable[[Value], Term]) -> list[tuple[Ter
 
 
 def first_of(cases: list[tuple[Term, Value]]) -> Value:
-    """The value of the first case that applies, or else that of the last."""
+    """Return the value of the first case whose test holds, or else that of the last."""
     value = cases[-1][1]
     for test, other in reversed(cases[:-1]):
         value = merge(test, other, value)
@@ -355,7 +355,7 @@ def first_of(cases: list[tuple[Term, Value]]) -> Value:
 
 
 def several(found: Sequence[Branch]) -> Term:
-    """Whether the branches give two items or more, equal or not."""
+    """Return the formula "the branches yield at least two items, equal or not"."""
     cases = [t.and_(t.exists(a.bound, a.test), t.exists(b.bound, b.test)) for a, b in combinations(found, 2)]
     for a in found:
         b = a.opened()

@@ -1,4 +1,7 @@
-"""The variables that a loop changes: their parts, and the lists in which it collects results."""
+"""Helpers for the variables that a loop changes: splitting them into parts, and tracking lists that collect results.
+
+A part is a leaf field of nested records or tuples. A `prototype` is a value whose structure and types others follow.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ from .terms import Symbol
 from .values import Branch, Many, Outside, Row, Value
 
 Place = tuple[str | int, ...]
-"""The name of a variable, and the way to one of its parts through nested records."""
+"""The name of a variable, followed by the indexes that lead to one of its parts."""
 UNKNOWN = v.Opaque("a result of an earlier turn")
 """An item that no operation accepts."""
 
@@ -28,7 +31,7 @@ def _has_parts(value: Value) -> bool:
 
 
 def parts(value: Value, place: Place = ()) -> Iterator[tuple[Place, Value]]:
-    """The fields of nested records and tuples, each with its place. A tuple of messages or packets is one part."""
+    """Yield the fields of nested records and tuples with their paths. A tuple of messages or packets is one part."""
     if _has_parts(value):
         for i, item in enumerate(value.items):
             yield from parts(item, (*place, i))
@@ -37,7 +40,7 @@ def parts(value: Value, place: Place = ()) -> Iterator[tuple[Place, Value]]:
 
 
 def parts_like(value: Value, model: Value, place: Place) -> Iterator[tuple[Place, Value]]:
-    """The parts of a value at the places at which `model` has its own. Raises Outside if it is built differently."""
+    """Split a value into parts as `prototype` is split. Raises Unsupported if its structure differs."""
     if isinstance(value, Outside):
         raise value
     if not _has_parts(model):
@@ -50,19 +53,19 @@ def parts_like(value: Value, model: Value, place: Place) -> Iterator[tuple[Place
 
 
 def with_parts(value: Value, new: Mapping[Place, Value], place: Place = ()) -> Value:
-    """The value with other parts at some places."""
+    """Return the value with the parts at some paths replaced."""
     if place in new or not _has_parts(value):
         return new.get(place, value)
     return Row(value.kind, tuple(with_parts(item, new, (*place, i)) for i, item in enumerate(value.items)))
 
 
 def symbols_in(value: Value) -> frozenset[Symbol]:
-    """The functions that a value mentions."""
+    """Return the functions that a value mentions."""
     return frozenset().union(*(term.symbols for term in v.terms_of(value)))
 
 
 def recast(value: Value, model: Value) -> Value:
-    """The same contents in the classes of `model`: for example a tuple of tuples as a list of lists."""
+    """Convert the value to the classes of `prototype`, such as a tuple of tuples to a list of lists."""
     if v.is_vector(value) and v.is_vector(model):
         return v.vector(model.kind, lambda p: recast(value.at(p), model.at(p)))
     if not isinstance(value, Many) or not isinstance(model, Many):
@@ -80,12 +83,12 @@ def shape_of(value: Value) -> shapes.Shape:
 
 
 def arbitrary(model: Value, name: str, shape: shapes.Shape | None = None) -> Value:
-    """Return any value like `model`, or of a wider `shape`. A sequence has no entry twice. Raises Outside."""
+    """Return an arbitrary value like `prototype`, or of a wider `shape`, without duplicates. Raises Unsupported."""
     return recast(shapes.generic(shape or shape_of(model), name), model)
 
 
 def has_type_of(value: Value, model: Value) -> bool:
-    """Whether code that was interpreted for `model` is right for the value too."""
+    """Return whether code that was executed for `prototype` is correct for the value too."""
     if v.is_vector(model):
         return v.is_vector(value) and value.kind is model.kind and has_type_of(value.at(t.FIRST), model.at(t.FIRST))
     if isinstance(model, Many):
@@ -95,7 +98,7 @@ def has_type_of(value: Value, model: Value) -> bool:
 
 
 def keyed_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes.Shape:
-    """The shape in which a Message and processes identify an entry, so that a turn may change its flags and numbers."""
+    """Make a Message and processes the whole key of an entry, so that an iteration may change its other scalars."""
     if isinstance(shape, shapes.Entries) and shape.item and not beside_message and _has_message(shape.item):
         return replace(shape, item=keyed_by_messages(shape.item, True))
     if isinstance(shape, shapes.Fields) and shape.kind is not Message:
@@ -109,21 +112,21 @@ def _has_message(shape: shapes.Shape) -> bool:
 
 
 def marked(branch: Branch, name: str) -> Branch:
-    """Each item of the branch any number of times. The function `name` shows what later code does with them."""
+    """Repeat each item of the branch any number of times. The function `name` traces their use in later code."""
     bound = (t.fresh(t.INT), *branch.bound)
     ahead = Symbol(f"{name}.ahead", tuple(x.sort for x in bound) * 2, t.BOOL)
     return Branch(bound, t.and_(Symbol(name, (t.INT,), t.BOOL)(bound[0]), branch.test), branch.item, ahead)
 
 
 def unknown_items(kind: type, name: str) -> Many:
-    """A list or a tuple to which code may append, and whose items it cannot use."""
+    """Return a list or a tuple to which code may append, but whose items it cannot use."""
     return Many(kind, (marked(Branch((), t.TRUE, UNKNOWN), name),), ordered=True)
 
 
 def kept_and_added(before: Many, after: Value) -> tuple[t.Term, list[Branch]]:
-    """What code did to a sequence of one branch: the test of the items that stay, and those that it put behind them.
+    """Compare a one-branch sequence with its later value; return the test of the kept items, and the appended ones.
 
-    Raises Outside if it did anything else.
+    Raises Unsupported if the sequence has changed in another way.
     """
     (own,), kept, added = before.branches, list[t.Term](), list[Branch]()
     error = Outside("the loop reorders or replaces the items of a list", "append to it, or leave items out")
@@ -143,7 +146,7 @@ def kept_and_added(before: Many, after: Value) -> tuple[t.Term, list[Branch]]:
 
 
 def appended(before: Many, after: Value) -> list[Branch]:
-    """The items that code has appended to `unknown_items`. Raises Outside if it did anything else."""
+    """Return the items that code has appended to an `opaque_sequence`. Raises Unsupported for any other change."""
     if not before.branches:
         return list(v.branches(after))
     kept, added = kept_and_added(before, after)
@@ -153,7 +156,7 @@ def appended(before: Many, after: Value) -> list[Branch]:
 
 
 def free_in(value: Value) -> list[t.Term]:
-    """The variables of a value that none of its collections binds."""
+    """Return the variables of a value that none of its collections binds."""
     if isinstance(value, Many):
         found = [x for b in value.branches for x in free_in(v.pair(b.test, b.item)) if x not in b.bound]
     elif isinstance(value, Row | v.Maybe):

@@ -13,11 +13,11 @@ from .terms import Term
 
 Values = dict[Term, int]
 Finder = Callable[[Any, Values], Iterable[Values]]
-"""From a World and the values of some variables, to the ways of adding values for others."""
+"""A function from an interpretation and a partial assignment to the extensions of that assignment."""
 
 
 def witnesses(bound: tuple[Term, ...], test: Term, compiled: Callable[[Term], Any]) -> Callable[[Any, Values], Any]:
-    """A function that gives, once each and in ascending order, all values of `bound` that pass the test, and others."""
+    """Return a function that lists, ascending and without repeats, a superset of the solutions of `test`."""
     if len(bound) < 3:
         return lambda world, values: product(*(world.domains[x.sort] for x in bound))
     find = _finder(frozenset(bound), bound, test, compiled)
@@ -31,7 +31,7 @@ def witnesses(bound: tuple[Term, ...], test: Term, compiled: Callable[[Term], An
 
 @lru_cache(maxsize=10_000)
 def _finder(unknown: frozenset[Term], wanted: tuple[Term, ...], test: Term, compiled: Callable[[Term], Any]) -> Finder:
-    """Finds the `wanted` variables. The other `unknown` ones come from quantifiers within the test."""
+    """Build a finder for the `wanted` variables. The other `unknown` ones come from quantifiers within the test."""
     left = [x for x in wanted if x in unknown]
     parts = [part for part in t.conjuncts(test) if not unknown.isdisjoint(part.free)] if left else []
 

@@ -1,4 +1,4 @@
-"""Long concrete runs: a test of a theorem that shares nothing with symbolic execution, the theories or Z3."""
+"""Tests a proved theorem in long concrete runs, which share no code with symbolic execution, the theories or Z3."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from .simulator import Simulator
 from .workloads import Workload, plan
 
 MAX_TRACE, MAX_SEMANTIC_TRACE = 300, 20
-"""The most steps of a counterexample that is recorded. A trace keeps explicit causal pasts, which are expensive."""
+"""The maximum length of a recorded counterexample. A trace stores explicit causal pasts, which are expensive."""
 
 
 class RunSize(NamedTuple):
-    """What one run reached; `formats.THEOREM` describes the fields."""
+    """The size that one run reached; `formats.THEOREM` describes the fields."""
 
     workload: str
     processes: int
@@ -87,8 +87,8 @@ def run_long(
 ) -> LongRuns:  # fmt: skip
     """Check provable properties in long runs, under the load and the channel of `calls`, up to the first violation.
 
-    `effort` multiplies the processor time that a run may take. `tick` gets progress, and may raise to stop the work.
-    Raises ModelError or PropertyError if the user's code raises.
+    `effort` multiplies the processor time that a run may take. `on_progress` may raise to stop the work. Raises
+    ModelError or PropertyError if the user's code raises.
     """
     code = ModelCode([calls.model])
     functions = [item.function for item in properties if not isinstance(item, str)]
@@ -112,7 +112,7 @@ def _execute(
     workload: Workload, calls: ModelCalls, properties: Sequence[str | UserProperty], tick: Callable[[str], None],
     result: LongRuns,
 ) -> None:  # fmt: skip
-    """Take one run, and add it to the result."""
+    """Execute one run, and add it to the result."""
     started, stopped = time.thread_time(), None
 
     def size() -> RunSize:

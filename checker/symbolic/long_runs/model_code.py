@@ -1,4 +1,4 @@
-"""The code that a model can reach: its integer constants, and which of its lines run."""
+"""Inspects the code that a model can reach: collects its integer constants, and measures its line coverage."""
 
 from __future__ import annotations
 

@@ -113,7 +113,7 @@ class Monitor:
             raise Violation("NoNeedlessDelay", f"{name(packet.message[:2])} waits needlessly at process {packet.to}")
 
     def check_held(self, p: int, internal: Callable[[int], Sequence[Step]]) -> None:
-        """Check that an `internal` step can deliver each buffered message that is due."""
+        """Check that an `internal` step can deliver each buffered message that causal order allows to deliver."""
         if "NoNeedlessDelay" in self._names and (due := {m for m in self._held[p] if self._is_due(m, p)}):
             for message in sorted(due.difference(*(step.delivered for step in internal(p)))):
                 raise Violation("NoNeedlessDelay", f"process {p} holds {name(message[:2])} back needlessly")

@@ -1,7 +1,7 @@
-"""One long run of a model: its processes and channels, and the moves that a workload can make.
+"""Simulates one long run of a model: its processes and channels, and the operations that a workload can use.
 
-The model is called directly. The search within the small bound has checked its purity, which would cost several times
-as much here.
+The model is called directly, without purity checks. The search within the small bound has made those checks, and they
+would cost several times as much here.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ MAX_IDLE_ROUNDS = 50
 
 
 class Simulator:
-    """A seeded run. Its moves raise Violation, ModelError, PropertyError, and whatever `poll` raises.
+    """A seeded run. Its methods raise Violation, ModelError, PropertyError, and whatever `poll` raises.
 
     `poll` is called regularly. The channels in `delayed` transport nothing, and the processes in `reversing` are
     offered the newest packet first where the channel allows that.
