@@ -1,8 +1,8 @@
-"""The compiled search of global states. README.md in this folder explains its terms and its modules.
+"""The explicit-state model checker: a search of global states in compiled kernels. README.md has the details.
 
 Model states, packets and causal pasts are interned: equal values get the same small integer. A global state is then a
-short row of integers. The Python model is called once for each distinct model state and event; compiled kernels compute
-the successors of rows and remove duplicates.
+short vector of integers (a state vector, `row` in the code). The Python model is called once for each distinct model
+state and event; the kernels compute the successors of state vectors and remove duplicates.
 """
 
 from ..progress import Progress

@@ -1,6 +1,6 @@
-"""Compiles kernels before their first call, on all processors at once.
+"""Compiles several kernels before their first call, in one subprocess for each processor.
 
-The `*.kernels` files of the package list every kernel with its argument types.
+The package's `*.kernels` files list every kernel with its argument types, so no real call is needed to compile one.
 """
 
 from __future__ import annotations
@@ -35,11 +35,11 @@ Lookup = Callable[[Kernel, str], Kept | None]
 """Returns the existing native code of a kernel, given the name of that code."""
 
 Task = tuple[str, list[Any]]
-"""A kernel's qualified name, and its argument types as text."""
+"""A kernel's qualified name, and its argument types as strings."""
 
 
 def needed_with(kernel: Kernel, lookup: Lookup) -> list[Packaged]:
-    """The kernels that are used together with this one and have no current native code."""
+    """Return the kernels that share a build workload with this one and have no current native code."""
     if IN_HELPER in os.environ:
         return []
     files = Path(__file__).parents[1].rglob(FILE)
@@ -91,7 +91,7 @@ def _is_missing(listed: Packaged, lookup: Lookup) -> bool:
 
 
 def _current(name: str, kinds: list[Any]) -> tuple[Kernel, tuple[Any, ...]] | None:
-    """The named kernel with example arguments; None if the sources no longer match the name or the types."""
+    """Return the named kernel with example arguments; None if the sources no longer match the name or types."""
     module, _, function = name.rpartition(".")
     try:
         kernel, arguments = getattr(import_module(module), function), arguments_of(kinds)
@@ -101,7 +101,7 @@ def _current(name: str, kinds: list[Any]) -> tuple[Kernel, tuple[Any, ...]] | No
 
 
 def arguments_of(kinds: list[Any]) -> tuple[Any, ...]:
-    """Example arguments for types written by `packaged.as_text`.
+    """Build example arguments for the types that `serialize_types` wrote.
 
     Raises ImportError, AttributeError or TypeError if a class has since moved or changed.
     """
@@ -120,12 +120,12 @@ def _class_of(text: str) -> Any:
 
 
 def _shape(kind: Any, left: Iterator[Any]) -> Any:
-    """The nesting of one argument: None for an array or a number, else the tuple's class and its parts."""
+    """Parse the nesting of one argument: None for an array or a number, else the tuple's class and its parts."""
     return None if kind is None else (kind, [_shape(next(left), left) for _ in range(next(left))])
 
 
 def _filled(shape: Any, left: Iterator[Any]) -> Any:
-    """An example value of this shape: an array, a number, or a tuple of such values."""
+    """Build an example value with this nesting: an array, a number, or a tuple of such values."""
     if shape is None:
         kind = next(left)
         return np.zeros((1,) * next(left), kind) if isinstance(kind, str) else kind(0)

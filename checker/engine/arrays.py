@@ -1,9 +1,10 @@
-"""Bundles: named tuples of parallel arrays, with one entry for each interned object.
+"""The tables that hold the interned objects of a search, and the functions that create and grow them.
 
-Kernels read and fill the arrays; only Python enlarges them. `size[0]` is the number of entries in use. A bundle that is
-searched by content also has `hash` (64 bits for each entry) and `table` (open addressing: entry number + 1, or 0 if
-free). Comments give the shape of one entry: n is the number of processes, and w the number of 64-bit words in a mask
-with one bit for each possible message.
+A table is a struct of arrays: a named tuple of parallel arrays with one entry for each object. Kernels read and fill
+the arrays; only Python enlarges them. `size[0]` is the number of entries in use. A table that is searched by content
+also has `hash` (64 bits for each entry) and a hash index `table` (open addressing: entry number + 1, or 0 if free).
+Comments give the shape of one entry: n is the number of processes, and w the number of 64-bit words in a mask with one
+bit for each possible message. A *copy* is the model's packet for one destination.
 """
 
 from __future__ import annotations
@@ -19,10 +20,10 @@ Array = NDArray[Any]
 FULL = 0.6
 
 NO_COLUMNS = ("table", "kinds", "weight", "size")
-"""The arrays of a bundle that do not have one place for each entry."""
+"""The fields of a table that do not have one element for each entry."""
 
 MOVED_FROM = 1 << 20
-"""Larger bundles grow by moving to new arrays. Those get huge pages, and take no memory until they are written."""
+"""Larger tables grow by moving to new arrays. Those get huge pages, and take no memory until they are written."""
 
 DOWN = 0
 """The number of the model state that stands for a crashed process."""
@@ -69,7 +70,7 @@ class Sends(NamedTuple):
     sender: Array
     number: Array
     before: Array  # (w): the messages that must precede it, whatever their destinations; all bits for causal order
-    known_as: Array  # its representative in causal pasts: itself, unless pasts are light (`past_detail`)
+    known_as: Array  # its representative in causal pasts: itself, unless pasts are abstracted
     kind_hash: Array  # hash of the details that pasts keep about it
     weight: Array  # (1): how much detail pasts keep: FULL or LIGHT of `past_detail`
     hash: Array
@@ -98,7 +99,7 @@ class Locals(NamedTuple):
     sent: Array  # how many messages this process has sent
     sends: Array  # first of its send steps, one for each destination set; negative while not computed
     internal: Array  # its first internal step, NONE, or UNKNOWN
-    fault: Array  # the step in which it crashes, or comes back; NONE, or UNKNOWN
+    fault: Array  # the step in which it crashes or restarts; NONE, or UNKNOWN
     flags: Array  # properties that this local state violates
     reached: Array
     hash: Array
@@ -107,7 +108,7 @@ class Locals(NamedTuple):
 
 
 class Packets(NamedTuple):
-    """Packets in transit: a send event (0 for a signal) and what the model put on the copy. Packet 0 is "none"."""
+    """Packets: a send event (0 for a signal) and the number of the model's own packet (`copy`). Packet 0 means none."""
 
     event: Array
     copy: Array
@@ -122,7 +123,7 @@ class Packets(NamedTuple):
 
 
 class LocalSteps(NamedTuple):
-    """Local steps: the resulting local state, and the packets transmitted as a slice of `LocalPackets`."""
+    """Local steps: the resulting local state, and the transmitted packets as a slice of the pool `local_packets`."""
 
     next: Array
     flags: Array  # properties that this step, its new local state or its new packets violate
@@ -133,7 +134,7 @@ class LocalSteps(NamedTuple):
 
 
 class Pool(NamedTuple):
-    """A growing list of numbers. Other bundles refer to slices of it."""
+    """A growing list of integers. Other tables refer to slices of it."""
 
     items: Array
     size: Array
@@ -167,8 +168,8 @@ class JointSteps(NamedTuple):
 
 
 class Answers(NamedTuple):
-    """What the model answered, one entry per alternative: the new model state, and slices of the pools of copies that
-    it transmits and of messages that it delivers."""
+    """The steps that model calls returned, one entry for each alternative: the new model state, and slices of the pools
+    of transmitted copies and of delivered messages."""
 
     state: Array
     more: Array  # whether another alternative follows
@@ -181,8 +182,8 @@ class Answers(NamedTuple):
 
 
 class Messages(NamedTuple):
-    """Messages as models name them: sender index, number, and the number of the destination set, -1 for none of the
-    sets that can be chosen."""
+    """Messages as models identify them: sender index, number, and the number of the destination set (-1 if it is not
+    among the sets that a process may choose)."""
 
     sender: Array
     number: Array
@@ -192,9 +193,9 @@ class Messages(NamedTuple):
 
 
 class Facts(NamedTuple):
-    """The facts "d must still get M" of each model state or copy, as one mask of messages for each destination d.
+    """The assertions "d must still get M" of each model state or copy, as one mask of messages for each destination d.
 
-    `strange` is set if a fact names a message or a process outside the bounds.
+    `strange` is set if an assertion mentions a message or a process outside the bounds.
     """
 
     asserted: Array  # (n, w)
@@ -203,17 +204,17 @@ class Facts(NamedTuple):
 
 
 class Rows(NamedTuple):
-    """Global states (`rows` has the layout), each with the parent and the action by which it was first reached."""
+    """Visited state vectors (see `state_vectors`), each with the parent and the action that first reached it."""
 
     row: Array
     parent: Array
     action: Array
-    table: Array  # high half of the row's hash, and its number + 1
+    table: Array  # high half of the state's hash, and its number + 1
     size: Array
 
 
 def new_table(capacity: int, dtype: Any = np.int32) -> Array:
-    """A free open-addressing table with room for `capacity` entries."""
+    """Return an empty open-addressing hash index for `capacity` entries."""
     length = 64
     while length * FULL < capacity:
         length *= 2
@@ -221,7 +222,7 @@ def new_table(capacity: int, dtype: Any = np.int32) -> Array:
 
 
 def reserve(bundle: Any, extra: int) -> None:
-    """Make room for `extra` more entries. Arrays are resized in place to save memory."""
+    """Reserve capacity for `extra` more entries. Resizes the arrays in place to save memory."""
     needed = int(bundle.size[0]) + extra
     for name, array in zip(bundle._fields, bundle, strict=True):
         if name in NO_COLUMNS or len(array) >= needed:
@@ -231,7 +232,7 @@ def reserve(bundle: Any, extra: int) -> None:
 
 
 def append(bundle: Any, *columns: Array) -> None:
-    """Append entries given as one column for each array of a bundle without table."""
+    """Append entries, given as one column for each array, to a table without a hash index."""
     size, extra = int(bundle.size[0]), len(columns[0])
     reserve(bundle, extra)
     for array, column in zip(bundle[:-1], columns, strict=True):
@@ -240,7 +241,7 @@ def append(bundle: Any, *columns: Array) -> None:
 
 
 def reserve_hashed(bundle: Any, extra: int) -> Any:
-    """`reserve` for a bundle with a table by content; returns the bundle that replaces it."""
+    """Like `reserve`, for a table with a hash index. Return the table that replaces it."""
     needed = int(bundle.size[0]) + extra
     if needed <= len(bundle.table) * FULL:
         reserve(bundle, extra)
@@ -258,7 +259,7 @@ def reserve_hashed(bundle: Any, extra: int) -> Any:
 
 
 def _moved(bundle: Any, length: int) -> Any:
-    """The bundle in new arrays with `length` places. Each old array is emptied as soon as it is copied."""
+    """Move the table to new arrays of `length` entries, freeing each old array as soon as it is copied."""
     size, columns = int(bundle.size[0]), {}
     for name, array in zip(bundle._fields, bundle, strict=True):
         if name not in NO_COLUMNS:
@@ -269,7 +270,7 @@ def _moved(bundle: Any, length: int) -> Any:
 
 
 def reserve_map(bundle: Map, extra: int) -> Map:
-    """A map with room for `extra` more keys."""
+    """Return the map with capacity for `extra` more keys."""
     needed = int(bundle.size[0]) + extra
     if needed <= len(bundle.keys) * FULL:
         return bundle
@@ -281,7 +282,7 @@ def reserve_map(bundle: Map, extra: int) -> Map:
 
 @kernel
 def mix(hash, value):  # type: ignore[no-untyped-def]
-    """One round of a multiplicative 64-bit hash."""
+    """Apply one round of a multiplicative 64-bit hash."""
     h = (hash ^ np.uint64(value)) * np.uint64(0x9E3779B97F4A7C15)
     h ^= h >> np.uint64(29)
     h *= np.uint64(0xBF58476D1CE4E5B9)
@@ -290,7 +291,7 @@ def mix(hash, value):  # type: ignore[no-untyped-def]
 
 @kernel
 def refill(table, hashes, size):  # type: ignore[no-untyped-def]
-    """Enter all entries into an empty table."""
+    """Insert all entries into an empty hash index."""
     mask = np.uint64(len(table) - 1)
     for entry in range(size):
         place = hashes[entry] & mask
@@ -301,7 +302,7 @@ def refill(table, hashes, size):  # type: ignore[no-untyped-def]
 
 @kernel
 def place_of(keys, key):  # type: ignore[no-untyped-def]
-    """Where `key` is, or the free place where it belongs."""
+    """Return the slot that holds `key`, or the free slot where it belongs."""
     mask = np.uint64(len(keys) - 1)
     place = mix(np.uint64(0), key) & mask
     while keys[place] != np.uint64(0) and keys[place] != key:
@@ -311,7 +312,7 @@ def place_of(keys, key):  # type: ignore[no-untyped-def]
 
 @kernel
 def refill_kinds(table, hashes, known_as, size):  # type: ignore[no-untyped-def]
-    """Enter the events that stand for themselves into an empty table."""
+    """Insert the send events that are their own representatives into an empty hash index."""
     mask = np.uint64(len(table) - 1)
     for entry in range(1, size):
         if known_as[entry] == entry:
@@ -323,7 +324,7 @@ def refill_kinds(table, hashes, known_as, size):  # type: ignore[no-untyped-def]
 
 @kernel
 def refill_map(keys, values, old_keys, old_values):  # type: ignore[no-untyped-def]
-    """Enter all keys of an old map into an empty one."""
+    """Insert all keys of an old map into an empty one."""
     for old in range(len(old_keys)):
         if old_keys[old] != np.uint64(0):
             place = place_of(keys, old_keys[old])
@@ -333,5 +334,5 @@ def refill_map(keys, values, old_keys, old_values):  # type: ignore[no-untyped-d
 
 @kernel
 def pair_key(first, second):  # type: ignore[no-untyped-def]
-    """A key for two 31-bit numbers; never 0."""
+    """Pack two 31-bit numbers into one key, which is never 0."""
     return (np.uint64(first + 1) << np.uint64(32)) | np.uint64(second)

@@ -1,11 +1,14 @@
 """Breadth-first search, level by level, on two threads.
 
 If every step adds an event to a causal past, all runs to a state have the same length: the state graph is *graded*.
-Duplicates then occur only within a level, so only two levels are kept in memory. For older states the search keeps just
-the parent and the action, to rebuild counterexamples. With signals, buffers or faults it keeps all states.
+Duplicates then occur only within a level, so only two levels stay in memory. For older states the search stores just
+the parent and the action, to rebuild counterexamples. With signals, buffers or faults it stores all states.
 
-One bit of a row's hash assigns it to one of two halves of its level. Each thread first expands half of a block of rows,
-then inserts successors into its own half of the next level. So the result does not depend on which thread is faster.
+One bit of a state's hash assigns it to one of two halves of its level. Each thread first expands half of a block of
+states, then inserts successors into its own half of the next level. So thread timing cannot change the result.
+
+`CallPrefetcher` lets a worker process call the model for later states of the level meanwhile. Local steps are still
+added block by block, so the states, their order and the counterexamples stay the same.
 """
 
 from __future__ import annotations
@@ -25,10 +28,10 @@ from .visited import enter_half, half_of
 
 
 class BreadthFirst(Search):
-    """Explores the levels in turn; counterexamples are shortest ones. Row 2 i + h of a level is row i of its half h.
+    """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h.
 
-    `level` and `following` are the halves being expanded and those being filled. Where the state graph is not graded
-    they are the same: all rows stay, and the rows of the level are those from `begin` on.
+    `level` holds the halves being expanded and `next_level` those being filled. If the state graph is not graded they
+    are the same: all states stay, and the current level starts at the indices `begin`.
     """
 
     def run(self) -> None:
@@ -37,7 +40,7 @@ class BreadthFirst(Search):
             pass
 
     def levels(self) -> Generator[list[Array], None, None]:
-        """The rows of each level, in two halves, until the search is over or stopped."""
+        """Yield the state vectors of each level, in two halves, until the search ends or is stopped."""
         self.parents: list[list[tuple[Array, Array]]] = []
         self.begin = [0, 0]
         self.workers = (self.new_worker(1), self.new_worker(1))
@@ -69,11 +72,11 @@ class BreadthFirst(Search):
                 self.depth += 1
 
     def first_half(self) -> int:
-        """The half to which the initial state belongs."""
+        """Return the half to which the initial state belongs."""
         return int(half_of(self.initial, self.space.system.head))
 
     def _numbers(self) -> Array:
-        """The numbers of the rows of the level."""
+        """Return the numbers of the states of the current level."""
         return np.concatenate(
             [
                 2 * np.arange(begin, half.size[0], dtype=np.int32) + number
@@ -95,7 +98,7 @@ class BreadthFirst(Search):
         self.parents.append(parents)
 
     def _expand(self, numbers: Array) -> bool:
-        """Fill the next level; False when stopped."""
+        """Fill the next level; return False if the search was stopped."""
         if self.space.graded:
             self.following = [self._next_half(len(numbers)) for _ in self.level]
             before = self.states
@@ -113,13 +116,13 @@ class BreadthFirst(Search):
         return True
 
     def _next_half(self, rows: int) -> Rows:
-        """An empty half of the level after one with so many rows. A level seldom grows faster than the one before."""
+        """Allocate one half of the next level. `rows` counts the current level; growth seldom accelerates."""
         earlier = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
         most = int(rows * min(rows / earlier, 3)) // 2
         return self.new_rows(most * 3 // 4, spare=most // 4 + min(rows, self.block) * 4)
 
     def _expand_until(self, numbers: Array, limit: int) -> bool:
-        """Expand the next blocks of the level, as far as they lie within `numbers[:limit]`; False when stopped."""
+        """Expand the next blocks of the level that lie within `numbers[:limit]`; return False if stopped."""
         while self._place < (end := min(self._place + self.block_size(self.states), len(numbers))) <= limit:
             waiting = block = numbers[self._place : end]
             while len(waiting):
@@ -137,13 +140,13 @@ class BreadthFirst(Search):
         return True
 
     def _judge_block(self, numbers: Array) -> None:
-        """Judge the properties across processes on these rows of the level."""
+        """Check the global properties on these states of the level."""
         halves = [numbers[numbers & 1 == half] for half in (0, 1)]
         rows = np.concatenate([half.row[own >> 1] for half, own in zip(self.level, halves, strict=True)])
         self.judge_across(rows, lambda place: Hit(self.depth, int(np.concatenate(halves)[place]), -1))
 
     def widen(self, length: int) -> None:
-        """Make all rows long enough for more packets in transit."""
+        """Lengthen all state vectors to hold more packets in transit."""
         super().widen(length)
         length = len(self.initial)
         for halves in (self.level, self.following):
@@ -151,7 +154,7 @@ class BreadthFirst(Search):
                 halves[number] = half._replace(row=widened(half.row, length))
 
     def _expand_block(self, numbers: Array) -> None:
-        """Expand the rows with these numbers into the next level; those with missing local steps are left out."""
+        """Expand the states with these numbers into the next level, skipping those with missing local steps."""
         middle = len(numbers) // 2
         parts = (numbers[:middle], numbers[middle:])
         for worker, part in zip(self.workers, parts, strict=True):
@@ -178,11 +181,11 @@ class BreadthFirst(Search):
         self.threads.on_both(enter, len(numbers))
 
     def schedule_to(self, hit: Hit) -> tuple[Schedule, Array, Array]:
-        """The run that shows a violation, and the rows before and after its last event."""
+        """Return the run to a violation, and the state vectors before and after its last event."""
         return self.run_of(self.actions_to(hit.row, hit.depth) + ([hit.action] if hit.action >= 0 else []))
 
     def actions_to(self, number: int, depth: int) -> list[int]:
-        """The actions that lead to a row of the level at this depth."""
+        """Return the actions that lead to state `number` of the level at this depth."""
         actions: list[int] = []
         if depth == 0:
             return actions
@@ -198,11 +201,11 @@ class BreadthFirst(Search):
         return actions[::-1]
 
     def lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
-        """Return the actions that lead to the cycle that `find` finds, and those of the cycle; None without one."""
+        """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
         found = None if self.space.graded else find(self, self.level, True)
         return found and (self.actions_to(found.start, -1), found.actions)
 
 
 def size_of(level: list[Rows]) -> int:
-    """The number of rows in both halves."""
+    """Return the number of states in both halves of a level."""
     return int(level[0].size[0] + level[1].size[0])

@@ -1,9 +1,9 @@
-"""Kernels: functions compiled to native code, which is cached and loaded without the compiler.
+"""The `@kernel` and `@inlined` decorators, and the on-disk cache of the native code that they produce.
 
-Importing Numba takes longer than a small check, so the package ships the native code of all kernels (`packaged`). On
-another platform, or after a change of the sources (`origins`), `compiler` compiles a kernel once for each combination
-of argument types. Later runs load the cached file (`native`). Each compiler version and processor has its own cache
-folder.
+A *kernel* is a Python function that runs as native code. Importing Numba takes longer than a small check, so the
+package ships the code of all kernels (`prebuilt`). On another platform, or after a change of the sources
+(`source_digest`), `compiler` compiles a kernel once for each combination of argument types. Later runs load the cached
+file without Numba (`runtime`). Each compiler version and processor has its own cache folder.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ ROOM = 16 << 20
 SUFFIX = ".kernel"
 
 KEPT = 4
-"""How many other cache folders are kept beside the current one."""
+"""How many other cache folders may remain beside the current one."""
 
 COMPILING = "precede: compiling {} kernels for this computer, once: this takes about {} s"
 
@@ -50,19 +50,19 @@ NOT_KEPT = (
 
 
 def _digest() -> str:
-    """Identifies the compiler and the processor."""
+    """Return a digest that identifies the compiler and the processor."""
     versions = f"{llvmlite.__version__} {np.__version__} {_compiler_time()} {processor()}"
     return hashlib.sha256(versions.encode()).hexdigest()[:16]
 
 
 def _compiler_time() -> int:
-    """When the compiler was installed: its version is not known without an import."""
+    """Return when Numba was installed. This stands in for its version, which would need an import."""
     found = find_spec("numba")
     return os.stat(found.origin).st_mtime_ns if found is not None and found.origin else 0
 
 
 def _takes(folder: Path) -> bool:
-    """Whether files can be written in `folder`, which is made if need be."""
+    """Return whether files can be written in `folder`, creating it if necessary."""
     try:
         new = not folder.is_dir()
         folder.mkdir(parents=True, exist_ok=True)
@@ -77,7 +77,7 @@ def _takes(folder: Path) -> bool:
 
 
 def _folder() -> Path | None:
-    """The cache folder: under NUMBA_CACHE_DIR, beside the sources or in the user's cache; None if none is writable."""
+    """Return the first writable cache folder (NUMBA_CACHE_DIR, beside the sources, user's cache), or None."""
     own = os.environ.get("NUMBA_CACHE_DIR")
     places = [Path(own)] if own else [Path(__file__).parent / "__pycache__", user_cache()]
     return next((place for place in (p / f"kernels-{_digest()}" for p in places if p) if _takes(place)), None)
@@ -100,23 +100,23 @@ if CACHE is not None:
 
 
 def compilation_notes() -> tuple[str, ...]:
-    """A note for the result if this process compiled kernels and could not cache them."""
+    """Return a note for the result if this process compiled kernels and could not cache them."""
     return (NOT_KEPT,) if CACHE is None and _compiled_here else ()
 
 
 def kept_kernels() -> frozenset[str]:
-    """The kernels that were compiled and kept so far, by this process or another one."""
+    """Return the file names of the kernels that any process has compiled and cached so far."""
     return frozenset(file.name for file in CACHE.glob(f"*{SUFFIX}")) if CACHE is not None else frozenset()
 
 
 def kernel(function: Callable[..., Any]) -> Kernel:
-    """`function` as native code that runs without the interpreter lock. It may neither make nor return arrays, nor
-    raise; it returns integers and truth values, or nothing."""
+    """Decorate `function` to run as native code, without the interpreter lock. It must not allocate or return arrays,
+    nor raise; it returns integers and Booleans, or nothing."""
     return _wrap(function, inline=False)
 
 
 def inlined(function: Callable[..., Any]) -> Kernel:
-    """Like `kernel`, but inlined into its callers, since a call would pass every array of every bundle."""
+    """Like `kernel`, but inline the function into its callers; a call would pass every array of every table."""
     return _wrap(function, inline=True)
 
 
@@ -129,14 +129,14 @@ def _wrap(function: Callable[..., Any], *, inline: bool) -> Kernel:
 
 
 def kept_code(kernel: Kernel, name: str) -> Kept | None:
-    """Existing native code for a kernel, from the package or the cache folder; None if there is none."""
+    """Return a kernel's native code from the package or the cache folder; None if there is none."""
     if fits() and (found := packaged(Path(kernel.function.__code__.co_filename).parent).get(name)):
         return found.kept
     return load(CACHE / f"{name}{SUFFIX}") if CACHE is not None else None
 
 
 def _provided(kernel: Kernel, arguments: tuple[Any, ...], kinds: Kinds) -> Entry:
-    """The native code of a kernel, compiled now if need be."""
+    """Load the native code of a kernel, compiling it first if necessary."""
     name = name_of(kernel, kinds)
     kept = kept_code(kernel, name)
     if kept is None:

@@ -1,4 +1,7 @@
-"""The compilation of kernels, by Numba, to native code that needs nothing of it at run time."""
+"""Compiles kernels with Numba to self-contained native code, which runs without Numba.
+
+Each kernel gets a generated entry function that unpacks its arguments from 64-bit words (see `runtime`).
+"""
 
 # mypy: disable-error-code="no-untyped-call, no-untyped-def"
 
@@ -23,8 +26,8 @@ from ..errors import EnvironmentProblem
 from .native import HEAD, Choice, Kept, Kernel, flat, target_machine
 
 UNCOUNTED: dict[str, Any] = {"_nrt": False} if hasattr(CPUTargetOptions, "_nrt") else {}
-"""Compile without counting references to arrays, where the compiler lets us: kernels neither make arrays nor keep them,
-and the counting took most of their time."""
+"""The option that disables reference counting of arrays, if this Numba has it. Kernels neither allocate nor retain
+arrays, and the counting took most of their time."""
 
 SETTINGS: dict[str, Any] = {
     "nogil": True,
@@ -34,17 +37,18 @@ SETTINGS: dict[str, Any] = {
     "no_cfunc_wrapper": True,
     **UNCOUNTED,
 }
-"""Nothing is called but by its native code, and nothing raises: that would need the interpreter."""
+"""Numba options: no Python or C wrappers, and no exceptions, which would need the interpreter."""
 
 PROVIDED = {"memcpy", "memmove", "memset", "log1p", "pow"}
-"""What native code may call besides itself: every process has these."""
+"""The external functions that native code may call: every process has these."""
 
 
 def compiled(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> Kept:
-    """Native code of a kernel for arguments of the kinds of these, as a function `name`. Raises TypeError where it
-    needs more than this module provides, EnvironmentProblem where the compiler is switched off, and the compiler's own
-    errors."""
-    if getattr(config, "DISABLE_JIT"):  # noqa: B009 - the compiler makes its settings at run time
+    """Compile a kernel for the types of `arguments`, and export it as the symbol `name`.
+
+    Raises TypeError for unsupported code, EnvironmentProblem if Numba is disabled, and Numba's own errors.
+    """
+    if getattr(config, "DISABLE_JIT"):  # noqa: B009 - Numba defines its settings at run time
         raise EnvironmentProblem("NUMBA_DISABLE_JIT switches the compiler off, and nothing runs without it: unset it")
     target = _dispatcher_of(kernel)
     target.compile(tuple(map(_type_of, arguments)))
@@ -63,8 +67,8 @@ def compiled(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> Kept:
 
 
 def _native(entry: Any, name: str) -> bytes:
-    """The native code of what was compiled, in which nothing but the entry has a name. It is the same in every process:
-    the compiler's own names count what was compiled before."""
+    """Emit object code that exports only the entry function. All other symbols get fixed names, because Numba's own
+    names depend on earlier compilations and the code must be reproducible."""
     (signature,) = entry.signatures
     compiled_name = entry.overloads[signature].fndesc.llvm_func_name
     module = llvm.parse_assembly(entry.inspect_llvm(signature))
@@ -90,7 +94,7 @@ def _native(entry: Any, name: str) -> bytes:
 
 @cache
 def _dispatcher_of(kernel: Kernel) -> Any:
-    """A kernel as Numba knows it, and with it all kernels that it calls."""
+    """Return the Numba dispatcher of a kernel, building those of the kernels that it calls too."""
     function = kernel.function
     names: dict[str, Any] = {}
     own = FunctionType(function.__code__, names, function.__name__, function.__defaults__, function.__closure__)
@@ -109,7 +113,7 @@ def _dispatcher_of(kernel: Kernel) -> Any:
 
 @cache
 def _stub_of(choice: Choice) -> Any:
-    """A function for which Numba takes the one of the class of its first argument."""
+    """Return a stub that Numba replaces by the kernel registered for the class of the first argument."""
 
     def stub(first: Any, *others: Any) -> Any:
         raise NotImplementedError(choice.name)
@@ -126,7 +130,7 @@ def _stub_of(choice: Choice) -> Any:
 
 
 def _type_of(value: Any) -> Any:
-    """What an argument is to Numba. An array may be written to, whoever holds it."""
+    """Return the Numba type of an argument. Arrays are always typed as writable."""
     if isinstance(value, np.ndarray):
         return types.Array(numba.from_dtype(value.dtype), value.ndim, "C")
     if isinstance(value, tuple):
@@ -135,7 +139,7 @@ def _type_of(value: Any) -> Any:
 
 
 def _tuple_of(values: tuple[Any, ...], words: Iterator[int], names: dict[str, Any]) -> str:
-    """The parts of a tuple in the entry, made of the words; `names` gets the classes that it needs."""
+    """Generate the source that rebuilds a tuple's items from the words; add the classes it needs to `names`."""
     return "".join(_value_of(value, words, names) + ", " for value in values)
 
 
@@ -153,7 +157,7 @@ def _value_of(value: Any, words: Iterator[int], names: dict[str, Any]) -> str:
     parts = _tuple_of(value, words, names)
     if type(value) is tuple:
         return f"({parts})"
-    name = f"{type(value).__name__}_{len(names)}"  # classes of two modules may be called alike
+    name = f"{type(value).__name__}_{len(names)}"  # classes of two modules may have the same name
     names[name] = type(value)
     return f"{name}({parts})"
 
@@ -173,13 +177,13 @@ def _kind_of_result(result: Any) -> str:
 
 
 def _word_of(kind: str) -> str:
-    """What makes a word of a result of some kind."""
+    """Return the name of the function that converts a result of this type to a 64-bit word."""
     return "bits_of" if kind == "float64" else "np.uint64"
 
 
 @intrinsic
 def float_of(typing_context, word):
-    """The number with these bits."""
+    """Reinterpret a 64-bit word as a float."""
 
     def code(context, builder, signature, arguments):
         return builder.bitcast(arguments[0], context.get_value_type(types.float64))
@@ -189,7 +193,7 @@ def float_of(typing_context, word):
 
 @intrinsic
 def bits_of(typing_context, number):
-    """The bits of a number."""
+    """Reinterpret a float as a 64-bit word."""
 
     def code(context, builder, signature, arguments):
         return builder.bitcast(arguments[0], context.get_value_type(types.uint64))
@@ -199,7 +203,7 @@ def bits_of(typing_context, number):
 
 @intrinsic(prefer_literal=True)
 def array_at(typing_context, address, element, dimensions):
-    """The contiguous array of such elements and so many dimensions that is NumPy's object at an address."""
+    """View the NumPy object at `address` as a contiguous Numba array."""
     made = types.Array(element.dtype, dimensions.literal_value, "C")
 
     def code(context, builder, signature, arguments):
@@ -224,7 +228,7 @@ def array_at(typing_context, address, element, dimensions):
 
 @intrinsic
 def flattened(typing_context, values):
-    """What `native.flat` is in a kernel."""
+    """Implement `flat` in kernels: view a contiguous array as one-dimensional."""
     made = types.Array(values.dtype, 1, "C")
 
     def code(context, builder, signature, arguments):

@@ -37,7 +37,7 @@ class InTransit(NamedTuple):
 def copies_in_transit(
     calls: ModelCalls, bounds: Bounds, limits: Limits, on_progress: Callable[[Progress], None] | None = None
 ) -> InTransit:
-    """Explore every run within the bounds and collect what is in transit. Raises ModelError when the model fails."""
+    """Explore every run within the bounds and collect all packets in transit. Raises ModelError if the model fails."""
     with Watch(limits, on_progress) as watch:
         try:
             space = StateSpace(calls, bounds, None, judge_facts=False)

@@ -1,4 +1,4 @@
-"""Counts the distinct sends, deliveries and steps in the explored runs, from the local states reached."""
+"""Counts the distinct sends, deliveries and steps that a search reached, to detect vacuous results."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""From numbers back to values: pasts, local states, packets, global states, and the events of a path."""
+"""Decodes the search's integers into Python values: causal pasts, local states, packets, global states and events.
+
+A `row` is a state vector (see `state_vectors`); `successors` describes how an action number encodes a transition.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ FAULTS = ("receive", "duplicate", "lose")
 
 
 class Transit(NamedTuple):
-    """Something in transit: a packet or a signal, and the message as the checker knows it."""
+    """A packet or signal in transit, and the send event of its message (None for a signal)."""
 
     packet: Packet | Signal
     sent: Sent | None
@@ -34,7 +37,7 @@ class WholeState(NamedTuple):
     """A complete global state as Python values.
 
     `locals` has, for each process, the model state, the past, the held messages and the number of sends before its last
-    restart. `transit` is in the order of the row. `faults` counts the faults used, by kind.
+    restart. `transit` is in the order of the state vector. `faults` counts the faults used, by kind.
     """
 
     locals: tuple[tuple[State, Past, frozenset[Sent], int], ...]
@@ -43,7 +46,7 @@ class WholeState(NamedTuple):
 
 
 class Decoder:
-    """Reads the arrays of a state space."""
+    """Converts the interned objects of a state space back to Python values, given their numbers."""
 
     def __init__(self, space: StateSpace) -> None:
         self.space = space
@@ -54,7 +57,7 @@ class Decoder:
         self._delivered: dict[int, list[Message]] = {}
 
     def sent(self, event: int) -> Sent:
-        """The message of a send event with the past before it."""
+        """Return the message of a send event with the causal past before it."""
         if event not in self._sent:
             sends = self.space.sends
             dests = self.space.sets[int(sends.dests[event])]
@@ -65,7 +68,7 @@ class Decoder:
         return self._sent[event]
 
     def past(self, number: int) -> Past:
-        """The past with this number."""
+        """Return the causal past with this number."""
         if number not in self._pasts:
             pasts, sends = self.space.pasts, self.space.sends
             owner = int(pasts.owner[number])
@@ -93,7 +96,7 @@ class Decoder:
         return tuple(reversed(found))
 
     def deliveries(self, timeline: int) -> tuple[Message, ...]:
-        """The messages delivered in a timeline, in order; needs `StateSpace.keep_order`."""
+        """Return the messages delivered in a timeline, in order; requires `StateSpace.track_delivery_order`."""
         timelines, known = self.space.timelines, self._deliveries
         for new in range(len(known), timeline + 1):
             sequence = known[timelines.earlier[new]]
@@ -105,7 +108,7 @@ class Decoder:
         return known[timeline]
 
     def delivered_set(self, number: int) -> list[Message]:
-        """The messages that the owner of the past with this number has delivered, in no particular order."""
+        """Return the messages that the owner of this past has delivered, in no particular order."""
         if number not in self._delivered:
             past, owner = self.past(number), int(self.space.pasts.owner[number]) + 1
             self._delivered[number] = [sent.message for sent in past.sent if (sent.id, owner) in past.delivered]
@@ -116,12 +119,12 @@ class Decoder:
         return sender + 1, index + 1
 
     def local(self, number: int) -> tuple[State, Past]:
-        """The model state and the past of a local state."""
+        """Return the model state and the past of a local state."""
         locals_ = self.space.locals
         return self.space.model.states[locals_.model[number]], self.past(int(locals_.past[number]))
 
     def held(self, number: int) -> frozenset[Sent]:
-        """The messages that a local state has received and not delivered."""
+        """Return the messages that a local state has received and not delivered."""
         found, item = set(), int(self.space.locals.held[number])
         while item:
             found.add(self.sent(int(self.space.held.event[item])))
@@ -129,23 +132,23 @@ class Decoder:
         return frozenset(found)
 
     def transit(self, number: int) -> Transit:
-        """The packet or signal with this number."""
+        """Return the packet or signal with this number."""
         packets = self.space.packets
         event = int(packets.event[number])
         return Transit(self.space.model.copies[packets.copy[number]], self.sent(event) if event else None)
 
     def packet(self, number: int) -> tuple[Packet, Past]:
-        """The packet of a message as the model sees it, and the past before its own send."""
+        """Return a message's packet as the model sees it, and the causal past before its send."""
         packet, sent = self.transit(number)
         assert isinstance(packet, Packet) and sent is not None
         return packet, sent.past
 
     def in_transit(self, row: Array) -> list[int]:
-        """The numbers of the packets in transit."""
+        """Return the numbers of the packets in transit."""
         return [number for number in row[self.space.system.head :].tolist() if number]
 
     def state(self, row: Array) -> GlobalState:
-        """The global state of a row of a direct model."""
+        """Decode a state vector of a direct model (one without buffers, relays or signals)."""
         n = self.space.processes
         return (
             tuple(self.local(number) for number in row[:n].tolist()),
@@ -153,7 +156,7 @@ class Decoder:
         )
 
     def whole_state(self, row: Array) -> WholeState:
-        """The global state of a row of any model."""
+        """Decode a state vector of any model."""
         n, locals_ = self.space.processes, self.space.locals
         faults = int(row[n]) if self.space.system.head > n else 0
         return WholeState(
@@ -163,7 +166,7 @@ class Decoder:
         )
 
     def schedule(self, row: Array, actions: Iterable[int]) -> tuple[Schedule, Array]:
-        """The events of a path of actions from `row`, and the row at its end."""
+        """Return the events of a sequence of actions from the state `row`, and the final state vector."""
         order: list[int] = []
         events: list[Event] = []
         for action in actions:
@@ -172,7 +175,7 @@ class Decoder:
         return tuple(events), row
 
     def follow(self, row: Array, action: int, order: list[int]) -> tuple[Event, Array]:
-        """The event for an action, and the row that it leads to.
+        """Return the event of an action and the state vector that it leads to.
 
         `order` lists the packets in transit in the order of transmission; this method updates it.
         """
@@ -190,8 +193,8 @@ class Decoder:
         return event, new
 
     def kind(self, row: Array, action: int) -> str:
-        """What an action of the expansion is: Send, SendAndDeliverOwn (the sender takes its own copy within the send),
-        Receive, ReceiveSignal, Internal, Joint or Fault."""
+        """Classify an action as Send, SendAndDeliverOwn (the sender delivers its own copy within the send), Receive,
+        ReceiveSignal, Internal, Joint or Fault."""
         space, n = self.space, self.space.processes
         place, width = action // ALTERNATIVES, space.system.width
         if place < n * width:
@@ -211,7 +214,7 @@ class Decoder:
         return "Receive" if space.packets.event[row[space.system.head + place // 3]] else "ReceiveSignal"
 
     def _event(self, row: Array, action: int, order: list[int]) -> tuple[Event, int | None]:
-        """The event of an action, and the index in `order` of the packet that it takes out of transit."""
+        """Return the event of an action, and the index in `order` of the packet that it removes from transit."""
         space, n = self.space, self.space.processes
         place, alternative = divmod(action, ALTERNATIVES)
         width = space.system.width
@@ -242,7 +245,7 @@ class Decoder:
         return ReceiveEvent(to + 1, message, alternative, sender + 1, place), taken
 
     def _transmitted(self, row: Array, action: int) -> list[int]:
-        """The packets that the local step of an action transmits, in their order."""
+        """Return the packets that the local step of an action transmits, in their order."""
         space, n = self.space, self.space.processes
         place, alternative = divmod(action, ALTERNATIVES)
         width = space.system.width
@@ -260,7 +263,7 @@ class Decoder:
         return [] if step < 0 else self._packets_of(step + alternative)
 
     def _left_by_rendezvous(self, row: Array, sender: int, first: int, alternative: int) -> list[int]:
-        """The packets that a rendezvous leaves in transit, in the order of transmission."""
+        """Return the packets that a rendezvous leaves in transit, in the order of transmission."""
         steps, packets, locals_ = self.space.steps, self.space.packets, row.tolist()
 
         def take(process: int, first: int) -> list[int]:
@@ -288,6 +291,6 @@ class Decoder:
 
 
 def slots_in(words: Array) -> list[int]:
-    """The message slots in a mask."""
+    """Return the indices of the set bits of a message mask."""
     mask = int.from_bytes(words.tobytes(), "little")
     return [slot for slot in range(mask.bit_length()) if mask >> slot & 1]

@@ -1,4 +1,4 @@
-"""Depth-first search that remembers every state.
+"""Depth-first search that stores every visited state.
 
 It reaches complete runs early, which helps when a bound is too large. Its counterexamples need not be shortest.
 """
@@ -13,11 +13,11 @@ from .search import CycleFinder, Hit, Search, widened
 from .visited import expand_depth_first
 
 BLOCK = 256
-"""Rows expanded between two checks of the limits."""
+"""The number of states expanded between two checks of the limits."""
 
 
 class DepthFirst(Search):
-    """Keeps all rows, and rebuilds a counterexample by following their parents."""
+    """A search that stores all state vectors (`rows`), and rebuilds a counterexample from their parents."""
 
     def run(self) -> None:
         """Search until all states are explored, a limit is reached or every property is violated."""
@@ -54,12 +54,12 @@ class DepthFirst(Search):
         self.complete = True
 
     def _judge_from(self, first: int) -> None:
-        """Judge the properties across processes on the rows from number `first` on."""
+        """Check the global properties on the states from number `first` on."""
         rows = self.rows.row[first : self.states]
         self.judge_across(rows, lambda place: Hit(int(self.depths[first + place]), first + place, -1))
 
     def widen(self, length: int) -> None:
-        """Make all rows long enough for more packets in transit."""
+        """Lengthen all state vectors to hold more packets in transit."""
         super().widen(length)
         self.rows = self.rows._replace(row=widened(self.rows.row, len(self.initial)))
 
@@ -69,7 +69,7 @@ class DepthFirst(Search):
         return max(1, min(BLOCK, (self.watch.limits.states - self.states) // self.most_successors))
 
     def schedule_to(self, hit: Hit) -> tuple[Schedule, Array, Array]:
-        """The run that shows a violation, and the rows before and after its last event."""
+        """Return the run to a violation, and the state vectors before and after its last event."""
         return self.run_of(self._actions_to(hit.row) + ([hit.action] if hit.action >= 0 else []))
 
     def _actions_to(self, number: int) -> list[int]:
@@ -80,7 +80,7 @@ class DepthFirst(Search):
         return actions[::-1]
 
     def lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
-        """Return the actions that lead to the cycle that `find` finds, and those of the cycle; None without one."""
+        """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
         if self.space.graded:
             return None
         found = find(self, [self.rows, self.new_rows(0)], False)

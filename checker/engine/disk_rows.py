@@ -13,7 +13,7 @@ from .arrays import Array
 
 
 class Part(NamedTuple):
-    """Rows of one width: the number of the first, where they begin in the file, and the width."""
+    """Consecutive rows of equal width: the number of the first, its byte offset in the file, and the width."""
 
     first: int
     offset: int
@@ -34,7 +34,7 @@ class RowFile:
         self.size = 0
 
     def append(self, rows: Array) -> None:
-        """Write rows of shape (count, width) behind the others. Raises EnvironmentProblem when the disk is full."""
+        """Append rows of shape (count, width). Raises EnvironmentProblem if the disk is full."""
         width = rows.shape[1]
         if not self._parts or self._parts[-1].width != width:
             self._parts.append(Part(self.size, self._bytes, width))
@@ -51,7 +51,7 @@ class RowFile:
         self.size += len(rows)
 
     def read(self, begin: int, end: int, width: int) -> Array:
-        """Rows begin to end, with zeros at their ends up to `width`."""
+        """Read the rows `begin` to `end - 1`, padded with zeros to `width`."""
         rows = np.zeros((max(0, end - begin), width), np.int32)
         ends = [part.first for part in self._parts[1:]]
         for part, last in zip(self._parts, (*ends, self.size), strict=False):

@@ -16,21 +16,21 @@ from .missing_calls import unanswered_in_rows
 from .search import Search
 
 BATCH = 2500
-"""The most calls in one batch. No rows can be expanded during a level's first batch, so it must not be large."""
+"""The most model calls in one batch. No state can be expanded during a level's first batch, so it must be small."""
 
 
 def suits_early_calls(search: Search, rows: int) -> bool:
-    """Whether a level of so many rows is expanded with early calls.
+    """Return whether to prefetch the model calls for a level with `rows` states.
 
-    Only built-in models get a second process. A rendezvous receives packets that are in no row, and could so read an
-    answer that is still being computed.
+    Only built-in models get a worker process. A rendezvous receives packets that are in no state vector, and could so
+    read a result that is still being computed.
     """
     space = search.space
     return rows > search.block and space.calls.loaded.built_in and space.system.channel != RENDEZVOUS
 
 
 class EarlyCalls:
-    """Goes once through the rows `numbers` of a level, and asks the model for the receipts that they will need."""
+    """Scans the states `numbers` of a level once, and calls the model for the receipts that they will need."""
 
     def __init__(self, search: Search, level: list[Rows], numbers: Array) -> None:
         self._search = search
@@ -39,7 +39,7 @@ class EarlyCalls:
         self._answered = 0
 
     def ask_next(self, expand: Callable[[int], bool]) -> bool:
-        """Make the next batch of calls, and meanwhile call `expand` with the number of rows that have their answers.
+        """Make the next batch of calls, and meanwhile call `expand` with the number of states whose calls are done.
 
         Returns False if `expand` does, or if the search was interrupted.
         """
@@ -51,7 +51,7 @@ class EarlyCalls:
             even, odd, self._numbers[self._answered :], space.system.head, space.locals, space.packets,
             space.receive_answers, wanted,
         )  # fmt: skip
-        del even, odd  # `expand` may replace them by wider rows
+        del even, odd  # `expand` may replace them by longer state vectors
         goes_on: list[bool] = []
         is_done = space.ask_copies(
             wanted[:found], self._search.watch.interrupted, lambda: goes_on.append(expand(self._answered))

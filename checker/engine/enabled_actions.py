@@ -1,4 +1,7 @@
-"""Kernels that find the enabled actions of a global state, and list the local steps still to be computed."""
+"""Kernels that find the enabled actions of a global state, and list the local steps still to be computed.
+
+`row` is the state vector. A *local step* is one process's reaction to a send, a packet or an internal event.
+"""
 
 # mypy: disable-error-code="no-untyped-def"
 
@@ -24,7 +27,7 @@ class System(NamedTuple):
     """Bounds and channel rules, as numbers for the kernels.
 
     `queued`: channels keep packets in order. `width`: the largest number of destination sets of any process. `head`:
-    the index of the first packet in a row. `duplicates` to `restarts`: how many faults of each kind are allowed.
+    the index of the first packet in a state vector. `duplicates` to `restarts`: the allowed faults of each kind.
     """
 
     processes: int
@@ -63,8 +66,8 @@ class Missing(NamedTuple):
     - `pairs`: (local state, packet) pairs whose receipt is missing.
     - `locals`, `others`: local states whose sends, or whose internal steps and faults, are missing.
     - `joints`: combinations of local states whose joint steps are missing.
-    - `rows`: the rows to expand again afterwards.
-    - `length`: the row length needed, if a row was too short; else 0.
+    - `rows`: the states to expand again afterwards.
+    - `length`: the required length of state vectors, if one was too short; else 0.
     """
 
     pairs: Array
@@ -82,7 +85,7 @@ class Missing(NamedTuple):
 
 @kernel
 def look_up_receive(local, packet, known_steps, missing):
-    """The step that receives `packet`, or WAITS or WAITS_NEEDLESSLY.
+    """Return the step that receives `packet`, or WAITS or WAITS_NEEDLESSLY.
 
     If it is not computed yet, list it in `missing` and return UNKNOWN_STEP.
     """
@@ -97,7 +100,7 @@ def look_up_receive(local, packet, known_steps, missing):
 
 @kernel
 def look_up_receives(row, count, system, packets, known_steps, missing, status):
-    """Find the local step of each packet in transit; list what is not known. Returns whether all are known."""
+    """Write each packet's receive step into `status`, or list it in `missing`. Return whether all are known."""
     complete = True
     for index in range(count):
         packet = row[system.head + index]
@@ -115,7 +118,7 @@ def look_up_receives(row, count, system, packets, known_steps, missing, status):
 
 @inlined
 def prefetch_look_ups(row, system, locals, to, known_steps):
-    """Start loading the entries that `look_up_sends` and `look_up_receives` will read for this row."""
+    """Start loading the entries that `look_up_sends` and `look_up_receives` will read for this state."""
     for process in range(system.processes):
         prefetch(locals.sent, row[process])
     mask = np.uint64(len(known_steps.keys) - 1)
@@ -151,7 +154,7 @@ def look_up_sends(row, system, locals, missing):
 
 @kernel
 def look_up_others(row, system, locals, joints, missing):
-    """Whether the internal, joint and fault steps are known; if not, they are listed."""
+    """Return whether the internal, joint and fault steps are computed; list the others in `missing`."""
     complete = True
     if system.has_internal or system.crashes > 0:
         for process in range(system.processes):
@@ -173,8 +176,8 @@ def look_up_others(row, system, locals, joints, missing):
 def select_receives(row, count, system, packets, status, allowed):
     """Mark in `allowed` the packets that can be received now, and return their number.
 
-    On unordered channels only the first of several equal packets is marked. On ordered channels the row lists each
-    channel's packets in the order of transmission.
+    On unordered channels only the first of several equal packets is marked. On ordered channels the state vector lists
+    each channel's packets in the order of transmission.
     """
     total = 0
     for index in range(count):
@@ -195,7 +198,7 @@ def select_receives(row, count, system, packets, status, allowed):
 
 @kernel
 def is_undelivered(row, system, pasts, locals):
-    """Whether a message is not delivered at a destination that has not crashed."""
+    """Return whether some message is undelivered at a destination that has not crashed."""
     for process in range(system.processes):
         past = locals.past[row[process]]
         for destination in range(system.processes):
@@ -211,7 +214,7 @@ def is_undelivered(row, system, pasts, locals):
 
 @kernel
 def can_move(row, system, locals, joints):
-    """Whether an internal or a joint step is enabled."""
+    """Return whether an internal or a joint step is enabled."""
     if system.has_internal:
         for process in range(system.processes):
             if locals.internal[row[process]] >= 0:
@@ -221,7 +224,7 @@ def can_move(row, system, locals, joints):
 
 @kernel
 def has_arrived(row, count, head, index, script, pasts, sends, held, locals, packets, allowed):
-    """Whether all messages that the scenario puts before this packet are delivered, held or waiting."""
+    """Return whether all messages that the scenario puts before this packet are delivered, held or waiting."""
     packet = row[head + index]
     if packets.slot[packet] < 0:
         return True

@@ -1,4 +1,4 @@
-"""One exploration from bounds to result: the engine's public functions."""
+"""Entry points of the explicit-state engine: check properties, or enumerate all states, transitions or packets."""
 
 from __future__ import annotations
 
@@ -58,11 +58,11 @@ def explore(
     seed: int = 0,
     walks: int = 10_000,
 ) -> Result:
-    """Explore every run of the model within the bounds (or of the scenario) and judge the properties.
+    """Explore every run of the model within the bounds (or of the scenario) and check the properties.
 
     `search` is bfs (gives shortest counterexamples), dfs or random (`walks` walks, chosen by `seed`). `keep` says what
-    bfs remembers: rows (whole states), fingerprints (64-bit hashes) or orbits (one hash for all states that differ only
-    by a renaming of processes; `checker.symmetric` says when that is allowed).
+    bfs stores: rows (whole state vectors), fingerprints (64-bit hashes) or orbits (one hash for all states that differ
+    only by a permutation of processes; `checker.symmetric` says when that is allowed).
 
     Raises UsageError for options that do not apply, and ModelError or PropertyError if the model or a user's property
     fails. After a limit, Ctrl-C or lack of memory the result is incomplete and contains everything found so far.
@@ -145,12 +145,12 @@ def explore(
 
 
 def whole_states(calls: ModelCalls, bounds: Bounds) -> Iterator[WholeState]:
-    """As `all_states`, for any model and any faults."""
+    """Like `iter_states`, for any model and any faults."""
     return (search.decoder.whole_state(row) for search, row in _all_rows(calls, bounds))
 
 
 def labelled_transitions(calls: ModelCalls, bounds: Bounds) -> Iterator[tuple[WholeState, str, WholeState]]:
-    """Every transition once: the state before, what happens (`Decoder.kind`), the state after."""
+    """Yield every transition once: the state before, the action's name (`Decoder.action_name`), the state after."""
     for search, row in _all_rows(calls, bounds):
         before = search.decoder.whole_state(row)
         for action, after in search.successors(row):
@@ -158,7 +158,7 @@ def labelled_transitions(calls: ModelCalls, bounds: Bounds) -> Iterator[tuple[Wh
 
 
 def all_states(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[GlobalState]:
-    """Every reachable global state once, as values, in breadth-first order."""
+    """Yield every reachable global state once, as Python values, in breadth-first order."""
     return (search.decoder.state(row) for search, row in _all_rows(calls, bounds, scenario))
 
 
@@ -174,7 +174,7 @@ def _all_rows(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = Non
 
 
 def judged_result(run: Search, name: str, bits: int) -> PropertyResult:
-    """The verdict on one property, with its shortest witness and, for Minimality, its parts."""
+    """Return the verdict on one property, with its shortest counterexample and, for Minimality, its parts."""
     hits = sorted((hit.steps, bit) for bit, hit in run.hits.items() if bit & bits)
     counts = _minimality_counts(run) if name == "Minimality" else {}
     if not hits:
@@ -186,7 +186,7 @@ def judged_result(run: Search, name: str, bits: int) -> PropertyResult:
 
 
 def _cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleFinder]:
-    """Return the search for cycles of each liveness property that a cycle may still violate."""
+    """Return the cycle-finding function of each liveness property that a cycle may still violate."""
     finders: dict[str, CycleFinder] = {
         "Delivery": find_lasso,
         "Agreement": partial(find_lasso, bit=bits.get("Agreement")),
@@ -207,7 +207,7 @@ def lasso_result(run: Search, name: str, prefix: list[int], cycle: list[int]) ->
 
 
 def never_delivered(run: Search, prefix: list[int], cycle: list[int]) -> PropertyResult:
-    """Delivery violated by a run that goes round a fair cycle for ever."""
+    """Return the violation of Delivery by a run that goes round a fair cycle for ever."""
     schedule, _, after = run.run_of(prefix + cycle)
     waiting = sorted(undelivered(run.decoder.whole_state(after)))
     listed = ", ".join(f"{show(message)} to {to}" for to, message in waiting)
@@ -217,7 +217,7 @@ def never_delivered(run: Search, prefix: list[int], cycle: list[int]) -> Propert
 
 
 def witness_of(run: Search, bit: int, name: str) -> Witness:
-    """The run that shows the first violation of a bit, explained."""
+    """Return the run to the first violation of a property bit, with its explanation."""
     schedule, before, after = run.schedule_to(run.hits[bit])
     item, calls = run.judge.by_name.get(name, name), run.space.calls
     has_words = isinstance(item, UserProperty) and item.words is not None
@@ -229,7 +229,7 @@ def witness_of(run: Search, bit: int, name: str) -> Witness:
 
 
 def _minimality_counts(run: Search) -> dict[str, int | None]:
-    """How many of the reached local states and packets miss a required fact or hold a redundant one."""
+    """Count the reached local states and packets that lack required information or hold redundant information."""
     counts: dict[str, int | None] = {}
     for part, bit in MINIMALITY_PARTS.items():
         bundle = "locals" if part.endswith("states") else "packets"

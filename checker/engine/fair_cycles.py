@@ -1,9 +1,10 @@
-"""Runs that go on for ever without delivering: fair cycles in the graph of all states.
+"""Finds liveness violations: fair cycles in the state graph that never deliver a message, or that block a sender.
 
 A cycle changes no causal past and uses no fault, so all its states lack the same deliveries. Weak fairness is assumed
-for each *duty*: the receipt of a packet, the internal steps of a process, the joint steps, a send of the scenario. A
-strongly connected component has a fair cycle exactly when each duty is disabled in one of its states or taken inside
-it.
+for each *obligation* (`duty`): the receipt of a packet, the internal steps of a process, the joint steps, a send of the
+scenario. A strongly connected component has a fair cycle exactly when each obligation is disabled in one of its states
+or taken inside it. A *livelock* is a terminal component of the graph of progress steps (all steps but faults and
+unscripted sends) that refuses one send throughout.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -46,7 +47,7 @@ class Edges(NamedTuple):
 
 @kernel
 def same_history(row, new, system, locals):
-    """Whether both rows have the same causal pasts and the same fault counts."""
+    """Return whether two state vectors have the same causal pasts and the same fault counts."""
     for process in range(system.processes):
         if locals.past[row[process]] != locals.past[new[process]]:
             return False
@@ -55,7 +56,7 @@ def same_history(row, new, system, locals):
 
 @kernel
 def duty_of(row, action, system, is_scripted):
-    """The duty that an action fulfils (see `Edges`); 0 for faults and for sends outside a scenario."""
+    """Return the obligation that an action fulfils (see `Edges`); 0 for faults and unscripted sends."""
     place = action // ALTERNATIVES
     internal = system.processes * system.width
     if place < internal:
@@ -73,7 +74,7 @@ def list_edges(
     even, odd, split, begin, end, edges, pasts, sends, held, locals, packets, steps, known_steps, send_steps,
     local_packets, joints, joint_steps, system, script, missing, found, scratch, successors,
 ):  # fmt: skip
-    """Add the edges of the rows numbered begin to end (2 i + h: row i of half h). `edges` must have room."""
+    """Add the edges of the states `begin` to `end - 1` (2 i + h: entry i of half h). `edges` must have capacity."""
     for number in range(begin, end):
         half = number & 1
         rows = even if half == 0 else odd
@@ -102,9 +103,9 @@ def list_edges(
 
 
 def find_lasso(search: Search, halves: list[Rows], split: bool, bit: int | None = None) -> Lasso | None:
-    """A fair cycle of states that lack a delivery, from all states of a finished search; None if there is none.
+    """Return a fair cycle with an undelivered message among the states of a finished search, or None.
 
-    `split`: whether a row's half is the first bit of its hash; else all rows are in the first half. With the `bit`
+    With `split`, the top bit of a state's hash selects its half; else all states are in the first half. With the `bit`
     of Agreement, another process must have delivered the message.
     """
     edges = _edges(search, halves, split)
@@ -153,13 +154,13 @@ def _edges(search: Search, halves: list[Rows], split: bool) -> Edges:
 
 
 def new_edges(room: int) -> Edges:
-    """An empty list with capacity for `room` edges."""
+    """Return an empty edge list of the given capacity."""
     source, target, action, duty = (np.zeros(room, np.int32) for _ in range(4))
     return Edges(source, target, action, duty, np.zeros(1, np.int64))
 
 
 def _fair_components(component: Array, sources: Array, inside: Array, duty: Array) -> list[int]:
-    """The components that have a cycle, and in which every duty is either taken or disabled in some state."""
+    """Return the components with a cycle in which every obligation is taken, or disabled in some state."""
     cyclic = np.unique(component[sources[inside]])
     if not len(cyclic):
         return []
@@ -178,7 +179,7 @@ def _fair_components(component: Array, sources: Array, inside: Array, duty: Arra
 def fair_cycle_in(
     nodes: Array, chosen: Array, sources: Array, inner: Array, targets: Array, inside: Array, edges: Edges
 ) -> Lasso:
-    """A short fair cycle in one component."""
+    """Return a short fair cycle within the strongly connected component `chosen`."""
     from networkx import MultiDiGraph
 
     graph = MultiDiGraph()

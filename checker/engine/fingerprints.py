@@ -1,4 +1,4 @@
-"""Kernels that recognise visited states by their 64-bit fingerprints, called names in this module.
+"""A compiled hash set that recognises visited states by their 64-bit fingerprints (the field `names`).
 
 If two states share a fingerprint, the search misses one of them. `omission_probability` bounds that risk.
 """
@@ -16,14 +16,14 @@ from .compiled import kernel
 
 
 class Seen(NamedTuple):
-    """A set of names (never 0), by open addressing."""
+    """A set of fingerprints (never 0), by open addressing."""
 
     names: Array
     size: Array
 
 
 class Fresh(NamedTuple):
-    """Newly discovered rows, each preceded by the size of its orbit.
+    """Newly discovered state vectors, each preceded by the size of its orbit under process symmetry.
 
     `origin` holds the parent and the action. `returns[0]` is set if a step led to the current or an earlier level.
     """
@@ -35,18 +35,18 @@ class Fresh(NamedTuple):
 
 
 def new_seen(capacity: int) -> Seen:
-    """An empty set with room for `capacity` fingerprints."""
+    """Return an empty set for `capacity` fingerprints."""
     return Seen(new_table(capacity, np.uint64), np.zeros(1, np.int64))
 
 
 def new_fresh(rows: int, width: int) -> Fresh:
-    """An empty list with room for `rows` rows."""
+    """Return an empty buffer for `rows` state vectors of length `width`."""
     size, returns = np.zeros(1, np.int64), np.zeros(1, np.bool_)
     return Fresh(np.zeros((rows, width + 1), np.int32), np.zeros((rows, 2), np.int32), size, returns)
 
 
 def joined(seen: Seen, more: Seen) -> Seen:
-    """The names of both sets, which have none in common."""
+    """Return the union of two disjoint sets, reusing the first."""
     seen = enlarged(seen, int(more.size[0]))
     refill_names(seen.names, more.names)
     seen.size[0] += more.size[0]
@@ -54,7 +54,7 @@ def joined(seen: Seen, more: Seen) -> Seen:
 
 
 def enlarged(seen: Seen, extra: int) -> Seen:
-    """The set with room for `extra` more names."""
+    """Return the set with capacity for `extra` more fingerprints."""
     needed = int(seen.size[0]) + extra
     if needed <= len(seen.names) * FULL:
         return seen
@@ -64,7 +64,7 @@ def enlarged(seen: Seen, extra: int) -> Seen:
 
 
 def omission_probability(pairs: int) -> float:
-    """An upper bound on the probability that one of `pairs` pairs of different objects shares a fingerprint.
+    """Return an upper bound on the probability that one of `pairs` pairs of objects shares a fingerprint.
 
     This is the union bound, with fingerprints treated as uniformly random.
     """
@@ -72,13 +72,13 @@ def omission_probability(pairs: int) -> float:
 
 
 def pairs_of(count: int) -> int:
-    """The number of unordered pairs among `count` objects."""
+    """Return the number of unordered pairs among `count` objects."""
     return count * (count - 1) // 2
 
 
 @kernel
 def place_of_name(names, name):
-    """Where a name is, or the free place where it belongs."""
+    """Return the slot that holds a fingerprint, or the free slot where it belongs."""
     mask = np.uint64(len(names) - 1)
     place = name & mask
     while names[place] != np.uint64(0) and names[place] != name:
@@ -88,7 +88,7 @@ def place_of_name(names, name):
 
 @kernel
 def refill_names(names, old):
-    """Enter all names of another table."""
+    """Insert all fingerprints of the array `old`."""
     for index in range(len(old)):
         if old[index] != np.uint64(0):
             names[place_of_name(names, old[index])] = old[index]
@@ -96,8 +96,8 @@ def refill_names(names, old):
 
 @kernel
 def enter_names(earlier, seen, half, successors, orbits, offsets, fresh):
-    """Put those successors into `fresh` whose names begin with the bit `half` and are neither in `earlier` nor in
-    `seen`, the names of the level being filled. Their parents are numbered within a block: row i of half h is row
+    """Add to `fresh` the successors whose fingerprints have the top bit `half` and are neither in `earlier` nor in
+    `seen`, the set of the level being filled. Their parents are numbered within a block: entry i of half h is entry
     `offsets[h]` + i of that half of the level."""
     for index in range(successors.size[0]):
         name = successors.hash[index]

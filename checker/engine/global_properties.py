@@ -22,10 +22,10 @@ ONE_SENDER = "only messages of the same sender were compared, since no two proce
 
 
 class GlobalJudge:
-    """Judges TotalOrder and the user's global properties, and finds the rows that may violate Agreement.
+    """Checks TotalOrder and the user's global properties, and finds the states that may violate Agreement.
 
-    `items` are the properties by their bits. The search adds the bit of a liveness property to `pending` when it meets
-    a state that would violate the property if a run stayed there.
+    `items` maps each bit to its property. The search adds the bit of a liveness property to `pending` when it meets a
+    state that would violate the property if a run stayed there.
     """
 
     def __init__(self, decoder: Decoder, properties: tuple[str | UserProperty, ...], bits: dict[str, int]) -> None:
@@ -38,7 +38,7 @@ class GlobalJudge:
         self._sequence_of = np.zeros(0, np.int32)
 
     def wrong_rows(self, bit: int, rows: Array) -> Array:
-        """The places of the rows that violate the property of `bit`; for Agreement, if nothing can happen in them."""
+        """Return the indices of the `rows` that violate the property of `bit` (Agreement: if they are quiescent)."""
         item, answers = self.items[bit], self._answers[bit]
         locals_ = rows[:, : self.space.processes]
         keys = np.ascontiguousarray(np.hstack(self._columns(item, locals_)), np.int32)
@@ -52,7 +52,7 @@ class GlobalJudge:
         return np.flatnonzero(np.array(wrong, bool)[inverse])
 
     def qualified(self, result: PropertyResult) -> PropertyResult:
-        """The verdict `holds` becomes `incomplete`, or gets a note, where the bound left little to compare."""
+        """Weaken `holds` for TotalOrder to `incomplete`, or add a note, if the bound left little to compare."""
         if result.verdict != "holds":
             return result
         if result.name != "TotalOrder" or self._most_senders > 1:
@@ -63,7 +63,7 @@ class GlobalJudge:
         return replace(result, note=f"{ONE_SENDER}; {MORE_PROCESSES}" if is_small else ONE_SENDER)
 
     def _columns(self, item: str | UserProperty, locals_: Array) -> list[Array]:
-        """Numbers that are equal in two rows when the property sees the same values in both."""
+        """Return columns that are equal for two states if the property sees the same values in both."""
         models, pasts = self.space.locals.model[locals_], self.space.locals.past[locals_]
         if item == "Agreement":
             return [pasts, models == DOWN]
@@ -75,7 +75,7 @@ class GlobalJudge:
         )
 
     def _sequence_numbers(self) -> Array:
-        """For each timeline, the number of its sequence of deliveries."""
+        """Return, for each timeline, the number of its sequence of deliveries."""
         timelines = range(len(self._sequence_of), int(self.space.timelines.size[0]))
         if new := [self._sequences.setdefault(self.decoder.deliveries(t), len(self._sequences)) for t in timelines]:
             self._sequence_of = np.concatenate([self._sequence_of, np.array(new, np.int32)])

@@ -1,11 +1,11 @@
 """Breadth-first search that keeps only fingerprints of states in memory (hash compaction).
 
-The rows of the current and the next level are on disk, and so are each state's parent and action. Memory holds the
-interned objects and the fingerprints: of one level if the state graph is graded (see `breadth_first`), else of all
-states. Without the rows, the search cannot look for cycles. It knows that there are none if no step leads to the same
-or an earlier level.
+The state vectors of the current and the next level are in temporary files (`RowFile`), and so are each state's parent
+and action. Memory holds the interned objects and the fingerprints: of one level if the state graph is graded (see
+`breadth_first`), else of all states. Without the state vectors, the search cannot look for cycles. It knows that there
+are none if no step leads to the same or an earlier level.
 
-The first bit of a fingerprint assigns the state to one half of its level, as in `breadth_first`.
+The top bit of a fingerprint assigns the state to one half of its level, as in `breadth_first`.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ CYCLES = "there may be cycles, and they are not looked for where only fingerprin
 
 
 class Compacted(Search):
-    """Explores the levels in turn; counterexamples are shortest ones. Row 2 i + h of a level is row i of its half h."""
+    """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h."""
 
     def __init__(self, *question: Any) -> None:
         super().__init__(*question)
@@ -63,7 +63,7 @@ class Compacted(Search):
                 self.depth += 1
 
     def _begin_level(self, likely: int) -> None:
-        """Start a new level, with room for about `likely` rows."""
+        """Start a new level, with capacity for about `expected` states."""
         self.following = [RowFile(), RowFile()]
         self.begins.append([rows.size for rows in self.origins])
         if self.space.graded:
@@ -83,11 +83,11 @@ class Compacted(Search):
         self.origins[half].append(np.full((1, 2), -1, np.int32))
 
     def name(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
-        """Write each row's fingerprint into `hashes`, and the number of states that it represents into `orbits`."""
+        """Write each state's fingerprint into `hashes`, and the number of states that it represents into `orbits`."""
         name_rows(rows, count, self.space.system.head, hashes, orbits)
 
     def objects_pairs(self) -> int:
-        """How many pairs of objects other than rows could have colliding fingerprints."""
+        """Return how many pairs of objects other than states could have colliding fingerprints."""
         return 0
 
     @property
@@ -97,7 +97,7 @@ class Compacted(Search):
         return omission_probability(pairs + self.objects_pairs())
 
     def _expand_level(self) -> bool:
-        """Fill the next level; False when stopped."""
+        """Fill the next level; return False if the search was stopped."""
         before = self.kept
         places = [0, 0]
         left = sum(rows.size for rows in self.level)
@@ -126,16 +126,16 @@ class Compacted(Search):
         return True
 
     def _judge_half(self, half: int, first: int) -> None:
-        """Judge the properties across processes on one half of the block, which begins at row `first` of that half."""
+        """Check the global properties on one half of the block, which begins at index `first` of that half."""
         self.judge_across(self.rows[half], lambda place: Hit(self.depth, 2 * (first + place) + half, -1))
 
     def widen(self, length: int) -> None:
-        """Make all rows long enough for more packets in transit."""
+        """Lengthen all state vectors to hold more packets in transit."""
         super().widen(length)
         self.rows = [widened(rows, len(self.initial)) for rows in self.rows]
 
     def _expand_block(self, numbers: Array) -> None:
-        """Expand rows of the block into the next level; those with missing local steps are left out."""
+        """Expand states of the block into the next level, skipping those with missing local steps."""
         middle = len(numbers) // 2
         parts = (numbers[:middle], numbers[middle:])
         for worker, part in zip(self.workers, parts, strict=True):
@@ -173,12 +173,12 @@ class Compacted(Search):
             self.states += int(found.row[:size, 0].sum(dtype=np.int64))
 
     def _transitions_of(self, worker: Worker) -> int:
-        """How many transitions the successors of a worker stand for."""
+        """Return how many transitions of the unreduced state space a worker's successors represent."""
         parents = worker.successors.parent[: worker.successors.size[0]]
         return sum(int(sizes[parents[parents & 1 == half] >> 1].sum()) for half, sizes in enumerate(self.sizes))
 
     def schedule_to(self, hit: Hit) -> tuple[Schedule, Array, Array]:
-        """The run that shows a violation, and the rows before and after its last event."""
+        """Return the run to a violation, and the state vectors before and after its last event."""
         actions = [hit.action] if hit.action >= 0 else []
         number = hit.row
         for begins in reversed(self.begins[1 : hit.depth + 1]):

@@ -1,4 +1,7 @@
-"""Compiled interning of local states, packets, held messages and joint states: equal contents get equal numbers."""
+"""Kernels that intern local states, packets, held messages and joint states: equal contents get equal numbers.
+
+A *held* message is received but not yet delivered. A *joint state* combines one local state of each process.
+"""
 
 # mypy: disable-error-code="no-untyped-def"
 
@@ -13,7 +16,7 @@ from .pasts import is_delivered
 
 @kernel
 def intern_held(held, event, rest):
-    """The list with `event` in front of `rest`."""
+    """Return the number of the linked list with `event` in front of the list `rest`."""
     hash = mix(mix(np.uint64(6), event), rest)
     mask = np.uint64(len(held.table) - 1)
     place = hash & mask
@@ -33,7 +36,7 @@ def intern_held(held, event, rest):
 
 @kernel
 def held_after(held, pasts, sends, slots_per_process, items, past, added):
-    """The list `items` with the event `added` (0 for none), less what is delivered in `past`; in descending order."""
+    """Return the list `items` plus `added` (0: none), without the messages delivered in `past`; descending."""
     result = 0
     last = 0
     while True:
@@ -56,7 +59,7 @@ def held_after(held, pasts, sends, slots_per_process, items, past, added):
 
 @inlined
 def intern_local(locals, pasts, sends, model, past, held, earlier):
-    """The number of the local state with this model state, past, held messages and count before its restart."""
+    """Return the number of the local state with this model state, past, held list and send count at restart."""
     hash = mix(mix(mix(mix(np.uint64(3), model), past), held), earlier)
     mask = np.uint64(len(locals.table) - 1)
     place = hash & mask
@@ -89,7 +92,7 @@ def intern_local(locals, pasts, sends, model, past, held, earlier):
 
 @kernel
 def intern_packet(packets, sends, slots_per_process, processes, event, copy, sender, to):
-    """The number of the packet that carries `copy` of the message of `event` (0: a signal) from `sender` to `to`."""
+    """Return the number of the packet that carries `copy` of the message of `event` (0: a signal) to `to`."""
     hash = mix(mix(np.uint64(4), event), copy)
     mask = np.uint64(len(packets.table) - 1)
     place = hash & mask
@@ -114,7 +117,7 @@ def intern_packet(packets, sends, slots_per_process, processes, event, copy, sen
 
 @kernel
 def joint_of(joints, row, processes):
-    """The entry for the local states at the start of `row`, or -1 if there is none."""
+    """Return the number of the joint state at the start of the state vector `row`, or -1 if it is new."""
     hash = np.uint64(7)
     for process in range(processes):
         hash = mix(hash, row[process])
@@ -133,7 +136,7 @@ def joint_of(joints, row, processes):
 
 @kernel
 def enter_joint(joints, row, processes):
-    """The entry of the local states at the start of `row`, made if need be."""
+    """Return the number of the joint state at the start of `row`, adding it if it is new."""
     old = joint_of(joints, row, processes)
     if old >= 0:
         return old

@@ -1,4 +1,4 @@
-"""When a search must stop: limits, an interrupt from the terminal, memory."""
+"""Stops a search at its limits on states, time and memory, or on Ctrl-C and SIGTERM."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ from ..stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_i
 
 @dataclass(frozen=True)
 class Limits:
-    """Limits of one search; None means none. `memory_bytes` is the resident size of the whole process."""
+    """Limits of one search; None means unlimited. `memory_bytes` is the resident size of the whole process."""
 
     states: int | None = None
     seconds: float | None = None
     memory_bytes: int | None = None
     spent: float = 0.0
-    """The part of `seconds` that earlier searches for the same question have used."""
+    """The part of `seconds` that earlier searches for the same problem have used."""
     is_nested: bool = False
-    """Whether another search waits for this one, and goes on handling the signals."""
+    """Whether this search runs inside another one, which keeps handling the signals."""
 
 
 GRACE = 2.0
@@ -39,7 +39,7 @@ GRACE = 2.0
 
 
 _received: list[list[int]] = []
-"""For each running `signals_passed_on`, innermost last: the signals that have stopped a search."""
+"""For each active `forward_signals`, innermost last: the signals that have stopped a search."""
 
 
 @contextmanager
@@ -74,10 +74,10 @@ class BrokenOff(Stop):
 
 
 class Watch:
-    """Decides when a search stops, and remembers why.
+    """Decides when a search must stop, and records why in `reason`.
 
-    As a context it turns the first Ctrl-C (or a request to terminate) into an orderly stop. A second one, or a call of
-    the model that goes on after the time limit or after the first one, raises BrokenOff.
+    As a context manager it turns the first Ctrl-C or SIGTERM into an orderly stop. A second one, or a model call that
+    continues past the time limit or the first signal, raises `Aborted`.
     """
 
     def __init__(self, limits: Limits, on_progress: Callable[[Progress], None] | None, engine: str = "") -> None:
@@ -147,13 +147,13 @@ class Watch:
         return (self.limits.seconds or 0.0) - self.limits.spent - self.seconds
 
     def interrupted(self) -> bool:
-        """Whether an interrupt or the time limit asks to stop; cheap enough to ask at every call of the model."""
+        """Return whether a signal or the time limit demands a stop; cheap enough to call for every model call."""
         if self.reason is None and self.limits.seconds is not None and self._seconds_left() < 0:
             self.reason = time_is_up(self.limits.seconds)
         return self.reason is not None
 
     def must_stop(self, states: int, transitions: int, frontier: int, depth: int, engine: str = "") -> bool:
-        """Report progress, then whether any limit asks to stop. The report names `engine`, or else `self.engine`."""
+        """Report progress (under the name `engine`, or else `self.engine`); return whether to stop."""
         if self.on_progress is not None:
             engine = (engine or self.engine) if self.limits.states is None else ""
             self.on_progress(Progress(states, transitions, frontier, depth, self.seconds, current_memory(), engine))

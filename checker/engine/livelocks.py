@@ -46,7 +46,7 @@ def _check_limits(search: Search) -> None:
 def _candidates(search: Search, halves: list[Rows]) -> tuple[Array, Array, Array]:
     """Return the states that refuse a send and have progress steps, none of which changes a causal past.
 
-    The arrays hold their numbers in ascending order, their rows, and their refused sends as packed bits.
+    The arrays hold their numbers in ascending order, their state vectors, and their refused sends as packed bits.
     """
     space, n, blocks = search.space, search.space.processes, []
     for half, stored in enumerate(halves):
@@ -66,7 +66,7 @@ def _candidates(search: Search, halves: list[Rows]) -> tuple[Array, Array, Array
 
 
 def _progress_edges(search: Search, rows: Array) -> Edges:
-    """Return the progress steps out of the candidate rows, between their indices; target -1 is any other state."""
+    """Return the progress steps between the candidate states, by index; target -1 is any other state."""
     index_of = {row.tobytes(): index for index, row in enumerate(rows)}
     system, blocks = search.space.system, []
     for begin in range(0, len(rows), search.block):

@@ -1,6 +1,6 @@
-"""Kernels that turn the model's answers into local steps, by adding the causal pasts.
+"""Kernels that build local steps: they combine the result of a model call with the causal past of the process.
 
-The built-in local properties are judged here, once for each local step, local state or packet. A violation sets a bit
+The built-in local properties are checked here, once for each local step, local state or packet. A violation sets a bit
 in `flags`.
 """
 
@@ -35,10 +35,10 @@ WAITS_NEEDLESSLY = -2
 UNKNOWN = -1
 ASKED = -2
 NONE = -3
-"""Values of `Locals.sends`, `internal` and `fault` where there is no step number."""
+"""Values of `LocalStates.sends`, `internal` and `fault` that are not step numbers."""
 
 IN_ORDER = -2
-"""In `Answers.depends`: the order is causal, and the deliveries of the step are added to the process's timeline."""
+"""In `CallResults.depends`: the order is causal, and the step's deliveries are added to the process's timeline."""
 
 SENDING = 0
 RECEIVING = 1
@@ -48,15 +48,15 @@ UNKNOWN_MESSAGE = 1
 UNKNOWN_EVENT = 2
 OTHER_DESTINATIONS = 3
 NOT_ADDRESSED = 4
-"""Codes of `Rules.error`."""
+"""Codes of `StepRules.error`."""
 
 
 class Rules(NamedTuple):
     """The settings needed to build a local step.
 
-    `dest_bits`: each destination set as a bit mask. `per_process`: the most messages of one sender. `takes_own`: a
-    sender receives its own copy within the send. `error`: the code and the process of a mistake of the model, if there
-    was one.
+    `dest_bits`: each destination set as a bit mask. `per_process`: the most messages of one sender. `judge_facts`:
+    check Minimality. `takes_own`: a sender receives its own copy within the send. `error`: the code and the process of
+    a model error, if any.
     """
 
     dest_bits: Array
@@ -68,7 +68,7 @@ class Rules(NamedTuple):
 
 
 class Copies(NamedTuple):
-    """What the model transmits: sender and receiver, and the message, -1 for a signal."""
+    """The packets that the model transmits: sender, receiver and message (-1 for a signal)."""
 
     sender: Array
     to: Array
@@ -78,16 +78,16 @@ class Copies(NamedTuple):
 
 @kernel
 def is_addressed(rules, sends, event, process):
-    """Whether the message of `event` is addressed to this process."""
+    """Return whether the message of `event` is addressed to this process."""
     return (rules.dest_bits[sends.dests[event]] >> np.uint64(process)) & np.uint64(1) != np.uint64(0)
 
 
 class Work(NamedTuple):
     """A batch of local steps to build, one entry for each call of the model.
 
-    `hand`: the send event of the received message, or 0. `kind`: SENDING, RECEIVING or BY_ITSELF. `dests`: the
-    destination set of a send. `answer`: the model's first alternative, or -1. `result` receives the first step, WAITS
-    or WAITS_NEEDLESSLY.
+    `hand`: the send event of the received message, or 0. `kind`: SENDING, RECEIVING or INTERNAL. `dests`: the
+    destination set of a send. `answer`: the call's first alternative in `CallResults`, or -1. `result` receives the
+    first step, WAITS or WAITS_NEEDLESSLY.
     """
 
     local: Array
@@ -103,8 +103,10 @@ def enter_step(
     local, hand, kind, answer, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied,
     copies, steps, local_packets, rules, state_facts, packet_facts,
 ):  # fmt: skip
-    """Enter the step that the model's `answer` makes of `local`. `hand` is the event of the message sent or received, 0
-    for none. Returns whether another alternative follows."""
+    """Build the step from `local` for the alternative `answer` of a model call; return whether another follows.
+
+    `current` is the send event of the message sent or received, or 0.
+    """
     per_process = rules.per_process
     past = locals.past[local]
     owner = pasts.owner[past]
@@ -214,7 +216,7 @@ def enter_steps(
     work, begin, end, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied, copies,
     steps, local_packets, rules, state_facts, packet_facts,
 ):  # fmt: skip
-    """Enter the steps of the entries begin to end of `work`, with all their alternatives."""
+    """Build the steps of the entries `begin` to `end - 1` of `work`, with all their alternatives."""
     for index in range(begin, end):
         answer = work.answer[index]
         if answer < 0:
@@ -250,7 +252,7 @@ def judge_held(wanted, internal_answers, pasts, sends, held, locals, answers, de
 
 @kernel
 def complete_faults(wanted, starts, pasts, sends, locals, steps, rules, state_facts):
-    """Enter the steps in which processes crash, or come back in the state `starts`."""
+    """Build the step in which each local state crashes, or restarts in its model state from `starts`."""
     for index in range(len(wanted)):
         local = wanted[index]
         past = locals.past[local]
@@ -272,7 +274,7 @@ def complete_faults(wanted, starts, pasts, sends, locals, steps, rules, state_fa
 
 @kernel
 def complete_joints(wanted, answers, joints, joint_steps, states, more, pasts, sends, locals, rules, state_facts):
-    """Enter the joint steps of the entries `wanted`; `answers` are the first rows of `states`, -1 for none."""
+    """Build the joint steps of the joint states `wanted`. `answers` has their first indices in `states`, or -1."""
     for index in range(len(wanted)):
         joint = wanted[index]
         answer = answers[index]

@@ -1,4 +1,8 @@
-"""Kernels that judge Minimality and NoNeedlessDelay on local states and packets."""
+"""The violation bits of the built-in properties, and kernels that check Minimality and NoNeedlessDelay.
+
+Minimality compares the "facts" (M must still reach d) that a model state or packet asserts with those that its causal
+past requires. NoNeedlessDelay forbids holding back a message whose predecessors are all delivered.
+"""
 
 # mypy: disable-error-code="no-untyped-def"
 
@@ -25,7 +29,7 @@ USER = 256
 
 @inlined
 def judge_local(pasts, sends, facts, local, locals):
-    """Compare what a model state asserts with the required set of its past (checker/README.md)."""
+    """Return the Minimality bits of a local state: its asserted facts against those that its past requires."""
     past = locals.past[local]
     model = locals.model[local]
     missing = False
@@ -43,7 +47,7 @@ def judge_local(pasts, sends, facts, local, locals):
 
 @kernel
 def judge_packet(pasts, sends, dest_bits, facts, packet, packets):
-    """Compare a copy's facts with those required before the send, except facts about its other destinations."""
+    """Return the Minimality bits of a packet. Facts about its message's other destinations are not required."""
     event = packets.event[packet]
     past = sends.past[event]
     copy = packets.copy[packet]
@@ -66,7 +70,7 @@ def judge_packet(pasts, sends, dest_bits, facts, packet, packets):
 
 @inlined
 def holds_needlessly(pasts, sends, held, locals, local, answers, answer, delivered, messages):
-    """Whether the process holds a deliverable message that none of its internal steps delivers.
+    """Return whether the process holds a deliverable message that none of its internal steps delivers.
 
     `answer` is the first alternative of the internal steps, or -1.
     """

@@ -1,4 +1,4 @@
-"""Kernels that find the send event that a message in an answer of the model means; `run.local` has the same rule."""
+"""Kernels that resolve a message returned by the model to its send event; `run.local` applies the same rule."""
 
 # mypy: disable-error-code="no-untyped-def, assignment"
 
@@ -29,7 +29,7 @@ def has_name(sends, event, messages, message):
 
 @kernel
 def search_event(pasts, sends, held, items, past, hand, messages, message, rules, delivers):
-    """Rank all candidates for `find_event`: the current message, the arrivals, and those in both causal pasts."""
+    """Return the best match for `find_event` among the current message, the arrivals and both causal pasts."""
     sender = messages.sender[message]
     if not 0 <= sender < pasts.newest.shape[1]:
         return 0
@@ -68,9 +68,9 @@ def search_event(pasts, sends, held, items, past, hand, messages, message, rules
 
 @inlined
 def find_event(pasts, sends, held, items, past, hand, messages, message, rules, delivers):
-    """Return the send event that `message` means, 0 if there is none, or WRONG_DESTINATIONS.
+    """Return the send event that `message` refers to, 0 if there is none, or WRONG_DESTINATIONS.
 
-    `hand` is the event that the step sends or receives, or 0; `items` lists the arrivals. `delivers`: the message is
+    `in_step` is the event that the step sends or receives, or 0; `items` lists the arrivals. `delivers`: the message is
     delivered by a step other than a send.
     """
     is_current = hand > 0 and has_name(sends, hand, messages, message) and messages.dests[message] == sends.dests[hand]

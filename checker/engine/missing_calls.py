@@ -1,4 +1,7 @@
-"""Kernels that work out which model calls are still needed, and store the answers."""
+"""Kernels that batch model calls: they list the calls still needed, cache the results, and prepare the local steps.
+
+`answered` is the cache: it maps a call's arguments to its first alternative in `CallResults`.
+"""
 
 # mypy: disable-error-code="no-untyped-def"
 
@@ -46,8 +49,8 @@ def distinct_missing(missing, known_steps, locals):
 
 @kernel
 def unanswered_receives(pairs, count, locals, packets, answered, wanted):
-    """Write into `wanted` the distinct (model state, copy) among the first `count` pairs that the model has not been
-    asked about, and mark them in the map `answered` as asked; returns how many."""
+    """Write into `wanted` the distinct uncached (model state, copy) calls among the first `count` pairs. Mark them as
+    requested in `answered`, and return their number."""
     found = 0
     for index in range(count):
         model = locals.model[pairs[index, 0]]
@@ -66,9 +69,9 @@ def unanswered_receives(pairs, count, locals, packets, answered, wanted):
 
 @kernel
 def unanswered_in_rows(even, odd, numbers, head, locals, packets, answered, wanted):
-    """As `unanswered_receives`, for all packets in transit in these rows of a level (see `expand_rows`).
+    """Like `list_new_receives`, for all packets in transit in these states of a level (see `expand_states`).
 
-    Stops before `wanted` can overflow. Returns how many calls it listed, and how many rows it read.
+    Stops before `wanted` can overflow. Returns how many calls it listed, and how many states it read.
     """
     found = 0
     for read in range(len(numbers)):
@@ -98,7 +101,7 @@ def unanswered_in_rows(even, odd, numbers, head, locals, packets, answered, want
 
 @kernel
 def unanswered_sends(wanted_locals, count, locals, pasts, choices, answered, wanted):
-    """As `unanswered_receives`, for every destination set that the owner of each local state may choose."""
+    """Like `list_new_receives`, for every destination set that the owner of each local state may choose."""
     found = 0
     width = choices.shape[1]
     for index in range(count):
@@ -125,14 +128,14 @@ def unanswered_sends(wanted_locals, count, locals, pasts, choices, answered, wan
 
 @kernel
 def put_receive_answers(answered, wanted, values):
-    """Enter what the model answered to the calls of `unanswered_receives`."""
+    """Cache the results of the calls that `list_new_receives` listed."""
     for index in range(len(wanted)):
         answered.values[place_of(answered.keys, pair_key(wanted[index, 0], wanted[index, 1]))] = values[index]
 
 
 @kernel
 def put_send_answers(answered, wanted, values, choices):
-    """Enter what the model answered to the calls of `unanswered_sends`."""
+    """Cache the results of the calls that `list_new_sends` listed."""
     for index in range(len(wanted)):
         key = send_key(wanted[index, 0], wanted[index, 2], wanted[index, 1], wanted[index, 3], choices)
         answered.values[place_of(answered.keys, key)] = values[index]

@@ -1,4 +1,7 @@
-"""What the model answered: its states and copies by number, and the alternatives of every call, as arrays."""
+"""Stores the results of model calls as integer arrays, and interns the model's states, packets and messages.
+
+A call returns a list of alternative steps. Results that a worker process computed are renumbered and merged here.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ from .successors import ALTERNATIVES
 Value = TypeVar("Value", bound=Hashable)
 
 COLUMNS = len(Answers._fields) - 1
-"""The number of integers that one alternative occupies in `Answers`."""
+"""The number of integers that one alternative occupies in `CallResults`."""
 
 BITS = [np.uint64(1 << bit) for bit in range(64)]
 
@@ -33,12 +36,11 @@ class _Down(StrEnum):
 
 
 CRASHED = _Down.crashed
-"""Stands for the model state of a process that is down, number `arrays.DOWN`. Test with `is`: a model may use the same
-string."""
+"""The model state of a crashed process, number `CRASHED_ID`. Test with `is`: a model may use the same string."""
 
 
 class Sizes(NamedTuple):
-    """A snapshot of the lengths of the tables in `ModelAnswers`."""
+    """A snapshot of the lengths of the tables in `ResultStore`."""
 
     states: int
     copies: int
@@ -57,12 +59,12 @@ class Known(NamedTuple):
 
 
 class Block(NamedTuple):
-    """The second process's answers to one block of calls.
+    """The worker process's results for one block of calls.
 
     `values` has the first alternative of each call, and `marks` the label coverage. Indices start at 0 in every block.
     """
 
-    answers: Array  # (COLUMNS): the columns of `Answers`
+    answers: Array  # (COLUMNS): the columns of `CallResults`
     copied: Array
     delivered: Array
     values: Array
@@ -70,9 +72,9 @@ class Block(NamedTuple):
 
 
 class Part(NamedTuple):
-    """Everything that the second process returns in one turn.
+    """Everything that the worker process returns for one batch.
 
-    `new`: the values that it interned. `most`: the most alternatives, deliveries and packets in one answer.
+    `new`: the values that it interned. `most`: the most alternatives, deliveries and packets in one result.
     """
 
     new: Known
@@ -81,7 +83,7 @@ class Part(NamedTuple):
 
 
 class ModelAnswers:
-    """All answers of the model so far. The arrays are up to date after `flush`."""
+    """The results of all model calls so far. The arrays are up to date after `flush`."""
 
     def __init__(
         self, calls: ModelCalls, bounds: Bounds, sets: Sequence[frozenset[int]], words: int, judge_facts: bool
@@ -94,7 +96,7 @@ class ModelAnswers:
         self.copies: list[Packet | Signal] = []
         self.messages: list[Message] = []
         self.no_dependency = -1
-        """The entry of `Answers.depends` for a step without `depends_on`; see `StateSpace.keep_order`."""
+        """The entry of `CallResults.depends` for a step without `depends_on`; see `track_delivery_order`."""
         self.most_alternatives = 1
         self.most_delivered = 1
         self.most_transmitted = 1
@@ -117,7 +119,7 @@ class ModelAnswers:
         self._new_delivered: list[int] = []
 
     def store(self, alternatives: Sequence[Step]) -> int:
-        """Store one answer; return the index of its first alternative in `answers`, or -1 if it has none."""
+        """Store the result of one call; return the index of its first alternative in `answers`, or -1 if none."""
         if not alternatives:
             return -1
         if len(alternatives) > self.most_alternatives:
@@ -150,7 +152,7 @@ class ModelAnswers:
         return first
 
     def store_joint(self, alternatives: Sequence[Joint]) -> list[list[int]]:
-        """The model states of each alternative by number."""
+        """Intern the model states of each alternative of a joint step, and return their numbers."""
         self._count_alternatives(len(alternatives))
         return [[self.number_of_state(state) for state in joint.states] for joint in alternatives]
 
@@ -186,11 +188,11 @@ class ModelAnswers:
         )  # fmt: skip
 
     def known_since(self, base: Sizes) -> Known:
-        """The values interned since the snapshot `base`."""
+        """Return the values interned since the snapshot `base`."""
         return Known(self.states[base.states :], self.copies[base.copies :], self.messages[base.messages :])
 
     def put_since(self, base: Sizes, known: Known) -> None:
-        """Forget the values interned since the snapshot `base`, and intern `known` instead."""
+        """Drop the values interned since the snapshot `base`, and intern `known` instead."""
         _forget(self.states, self._state_numbers, base.states)
         _forget(self.copies, self._copy_numbers, base.copies)
         _forget(self.messages, self._message_numbers, base.messages)
@@ -202,9 +204,9 @@ class ModelAnswers:
             self._number_of_message(message)
 
     def block_of(self, values: list[int]) -> Block:
-        """Move the answers stored since the last block into a new block.
+        """Move the results stored since the last block into a new block.
 
-        `values` has the first alternative of each call. Interned values keep their numbers until `put_since`.
+        `values` has the first alternative of each call. Interned values keep their numbers until `replace_since`.
         """
         first, copied, delivered = self._flushed
         answers = np.array(self._new, np.int32).reshape(-1, COLUMNS)
@@ -227,9 +229,9 @@ class ModelAnswers:
         return Part(self.known_since(base), most, blocks)
 
     def enter(self, part: Part, base: Sizes) -> list[int]:
-        """Merge the answers that the second process computed since the snapshot `base`.
+        """Merge the results that the worker process computed since the snapshot `base`.
 
-        Returns the index here of each call's first alternative. New values are numbered in the order of first use.
+        Returns the local index of each call's first alternative. New values are numbered in the order of first use.
         """
         self.flush()
         now = self.sizes
@@ -248,7 +250,7 @@ class ModelAnswers:
         return [value + now.answers if value >= 0 else value for value in values.tolist()]
 
     def number_of_state(self, state: State) -> int:
-        """The number of a model state."""
+        """Return the number of a model state, adding it if it is new."""
         number = self._state_numbers.setdefault(freeze(state), len(self.states))
         if number == len(self.states):
             self.states.append(state)
@@ -288,14 +290,14 @@ class ModelAnswers:
 
 
 def _forget(values: list[Value], numbers: dict[Hashable, int], begin: int) -> None:
-    """Forget the values with numbers from `begin` on."""
+    """Drop the interned values with numbers from `begin` on."""
     for value in values[begin:]:
         del numbers[freeze(value)]
     del values[begin:]
 
 
 def _joined(blocks: list[Block]) -> tuple[Array, Array, Array, Array]:
-    """The answers, copies, messages and first entries of all blocks, as if they were one."""
+    """Concatenate the alternatives, copies, messages and first indices of all blocks."""
     none = Block(np.zeros((0, COLUMNS), np.int32), _none(), _none(), _none(), {})
     answers, copied, delivered, values = [none.answers], [none.copied], [none.delivered], [none.values]
     entries = first_copied = first_delivered = 0
@@ -311,7 +313,7 @@ def _joined(blocks: list[Block]) -> tuple[Array, Array, Array, Array]:
 
 
 def _numbered(numbers: Array, known: int, new: Sequence[Value], number_of: Callable[[Value], int]) -> Array:
-    """Translate the second process's numbers into ours. Its number `known + i` means `new[i]`."""
+    """Translate the worker process's numbers into ours. Its number `known + i` means `new[i]`."""
     met, places = np.unique(numbers, return_index=True)
     in_turn = met[np.argsort(places)]
     here = np.arange(known + len(new), dtype=np.int32)

@@ -1,8 +1,8 @@
-"""Stores, loads and calls the native code of kernels, without importing the compiler.
+"""Stores, loads and calls the native code of kernels (compiled Python functions), without importing Numba.
 
 A compiled kernel takes two pointers: to its arguments as 64-bit words, and to space for its results. An integer is
-passed as it is, a float as its bits, and a tuple as its parts in order. An array is passed as the address of the NumPy
-object, where the code finds the data and the shape (`HEAD`).
+passed as it is, a float as its bits, and a tuple as its items in order. An array is passed as the address of the NumPy
+object, where the code finds the data and the shape (`DATA_OFFSET`).
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class Kept(NamedTuple):
 
 
 class Entry:
-    """The native code of one kernel for arguments of some kinds, ready to be called."""
+    """The native code of one kernel for one combination of argument types, loaded and callable."""
 
     def __init__(self, kept: Kept) -> None:
         """Load the code. Not thread-safe: the whole process shares one LLVM engine."""
@@ -70,9 +70,9 @@ class Entry:
         self._call = _CALL(engine.get_function_address(kept.name))
 
     def __call__(self, words: array[int]) -> Any:
-        """What the kernel returns for these arguments: None, a number, or a tuple of numbers."""
+        """Call the kernel with marshalled arguments; return None, a number, or a tuple of numbers."""
         results = (ctypes.c_uint64 * MOST_RESULTS)()
-        unused = ctypes.c_void_p()  # for the result of the function itself, which has none, and for an exception
+        unused = ctypes.c_void_p()  # Numba's unused output slots for a return value and an exception
         failed = self._call(ctypes.addressof(unused), ctypes.addressof(unused), words.buffer_info()[0], results)
         if failed:
             raise RuntimeError(f"a kernel ended with status {failed}")
@@ -83,8 +83,8 @@ class Entry:
 
 
 class Kernel:
-    """A function that is native code from its first call on. Its arguments are contiguous arrays, numbers, truth
-    values, and tuples of these."""
+    """A function whose native code is loaded or compiled at its first call. Its arguments are contiguous arrays,
+    numbers, Booleans, and tuples of these."""
 
     def __init__(
         self, function: Callable[..., Any], inlined: bool, provide: Callable[[Kernel, tuple[Any, ...], Kinds], Entry]
@@ -96,18 +96,18 @@ class Kernel:
         self.function = function
         self.inlined = inlined
         self.source = _lines_of(function.__code__.co_filename)
-        """The file of the function, as it was when the function was defined."""
+        """The lines of the function's file, as they were when the function was defined."""
         self.entries: dict[Kinds, Entry] = {}
-        """The native code that this process has used, by the kinds of arguments."""
+        """The native code that this process has loaded, by argument types."""
         self._provide = provide
 
     @property
     def name(self) -> str:
-        """The name by which its files are known."""
+        """The qualified name, which also identifies the kernel's cache files."""
         return f"{self.function.__module__}.{self.function.__qualname__}"
 
     def __call__(self, *arguments: Any) -> Any:
-        """What the function returns for these arguments. Raises TypeError where no kernel can take them."""
+        """Run the native code. Raises TypeError for arguments of unsupported types."""
         kinds, words = taken_apart(arguments)
         return (self.entries.get(kinds) or self._provided(arguments, kinds))(words)
 
@@ -123,7 +123,7 @@ class Kernel:
 
 
 def flat(values: NDArray[Any]) -> NDArray[Any]:
-    """All elements of an array in their order, in the same memory; kernels may call it."""
+    """Return a one-dimensional view of an array; kernels may call this too."""
     return values.reshape(-1)
 
 
@@ -146,7 +146,7 @@ class Choice:
 
 
 def _lines_of(file: str) -> list[str]:
-    """The lines of a source file; none where it cannot be read."""
+    """Return the lines of a source file; an empty list if it cannot be read."""
     try:
         return _lines_at(file, os.stat(file).st_mtime_ns)
     except (OSError, ValueError):
@@ -159,7 +159,7 @@ def _lines_at(file: str, time: int) -> list[str]:
 
 
 def taken_apart(arguments: tuple[Any, ...]) -> tuple[Kinds, array[int]]:
-    """The kinds of arguments, and the arguments as words. Raises TypeError for an array that is not contiguous."""
+    """Return the argument types, and the arguments as words. Raises TypeError for a non-contiguous array."""
     kinds: list[Any] = []
     parts: list[Any] = []
     words: list[int] = []
@@ -203,7 +203,7 @@ def _number(kind: str, word: int) -> float:
 
 
 def keep(file: Path, kept: Kept) -> None:
-    """Write a compiled kernel to a file, completely or not at all."""
+    """Write a compiled kernel to a file atomically; ignore I/O errors."""
     head = json.dumps([kept.name, kept.results, hashlib.sha256(kept.code).hexdigest()])
     new = file.with_suffix(f".{os.getpid()}")
     try:
@@ -225,7 +225,7 @@ def load(file: Path) -> Kept | None:
 
 @cache
 def _engine() -> Any:
-    """The LLVM engine of this process. Raises EnvironmentProblem if NumPy arrays have an unexpected layout."""
+    """Return the LLVM engine of this process. Raises EnvironmentProblem for an unexpected NumPy array layout."""
     example = np.zeros((2, 3))
     address, dimensions, lengths = (ctypes.c_int64 * 3).from_address(id(example) + HEAD)
     if address != example.ctypes.data or dimensions != 2 or tuple((ctypes.c_int64 * 2).from_address(lengths)) != (2, 3):
@@ -235,7 +235,7 @@ def _engine() -> Any:
 
 @cache
 def target_machine() -> Any:
-    """The processor that native code is made for."""
+    """Return the LLVM target machine for which native code is compiled."""
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
     name, features = _processor()
@@ -245,12 +245,12 @@ def target_machine() -> Any:
 
 
 def processor() -> str:
-    """Names the kind of processor that native code is made for: another may not run it."""
+    """Return a string that identifies the target processor; other processors may not run the code."""
     return " ".join((llvm.get_default_triple(), *_processor()))
 
 
 def _processor() -> tuple[str, str]:
-    """This processor and its features, or those that the compiler's own settings name."""
+    """Return the name and features of this processor, unless NUMBA_CPU_NAME overrides them."""
     name = os.environ.get("NUMBA_CPU_NAME")
     if name:
         return name, os.environ.get("NUMBA_CPU_FEATURES", "")

@@ -28,7 +28,7 @@ _COMMENT_OR_STRING = re.compile("(#[^\n]*|{}|{})".format(_STRING, _STRING.replac
 
 
 def name_of(kernel: Kernel, kinds: Kinds) -> str:
-    """The name of a kernel's native code for these argument types. It ends with the digest of the sources."""
+    """Return the name of a kernel's native code for these argument types. It ends with the source digest."""
     total = hashlib.sha256(_of_compiler())
     total.update(repr([described(kind) for kind in kinds]).encode())
     classes = [kind for kind in kinds if isinstance(kind, type)]
@@ -38,7 +38,7 @@ def name_of(kernel: Kernel, kinds: Kinds) -> str:
 
 
 def described(kind: Any) -> Any:
-    """A class as text: its module, its name and any tuple fields. Other values are returned unchanged."""
+    """Describe a class by its module, its name and any tuple fields. Return other values unchanged."""
     if not isinstance(kind, type):
         return kind
     return f"{kind.__module__}:{kind.__qualname__}:{','.join(getattr(kind, '_fields', ()))}"
@@ -74,7 +74,7 @@ def strip_documentation(lines: tuple[str, ...]) -> list[str]:
 
 
 def _with_called(kernel: Kernel, classes: list[type]) -> set[Kernel]:
-    """A kernel and all kernels that it calls, directly or not, for arguments of these classes."""
+    """Return a kernel and all kernels that it calls, directly or not, for arguments of these classes."""
     found, left = {kernel}, [kernel]
     while left:
         named = [value for _, value in _named(left.pop())]
@@ -90,7 +90,7 @@ def _with_called(kernel: Kernel, classes: list[type]) -> set[Kernel]:
 
 @cache
 def _named(kernel: Kernel) -> list[tuple[str, Any]]:
-    """The names of globals and of outer variables in a function, with their values."""
+    """Return the globals and closure variables that a kernel mentions, as (name, value) pairs."""
     function = kernel.function
     names = {name for code in _codes(function.__code__) for name in code.co_names}
     outer = zip(function.__code__.co_freevars, (cell.cell_contents for cell in function.__closure__ or ()), strict=True)
@@ -106,11 +106,11 @@ def _codes(code: CodeType) -> Iterator[CodeType]:
 
 @cache
 def _own_text(kernel: Kernel) -> bytes:
-    """The source from a function to the next top-level definition, and the values of the globals that it uses."""
+    """Return a kernel's source, up to the next top-level definition, and the values of its globals."""
     code = kernel.function.__code__
     lines = strip_documentation(tuple(kernel.source))[code.co_firstlineno - 1 :]
     first = next((i for i, line in enumerate(lines) if line.lstrip().startswith("def ")), None)
-    if first is None:  # it was typed in, or made by a program
+    if first is None:  # no source file: defined interactively or generated
         text = marshal.dumps(code)
     else:
         end = next((i for i in range(first + 1, len(lines)) if lines[i].startswith(_TOP_LEVEL)), len(lines))
@@ -120,7 +120,7 @@ def _own_text(kernel: Kernel) -> bytes:
 
 
 def _value(value: Any) -> str:
-    """A value that a function names, as text that is the same in every process."""
+    """Describe a value that a kernel refers to by a string that is the same in every process."""
     if isinstance(value, Kernel | Choice):
         return value.name
     if isinstance(value, ModuleType):

@@ -1,7 +1,7 @@
-"""Precompiled kernels: one file in each folder that has kernels, written by `building`.
+"""Reads and writes the precompiled kernels that ship with the package: one `*.kernels` file for each folder.
 
-The first line is JSON. It gives each kernel's name (`origins.name_of`), result and argument types, occasion, and the
-length and digest of its code. The native code of all kernels follows in the same order.
+The first line is JSON. It gives each kernel's name (`build_symbol_name`), result and argument types, build workload,
+and the length and digest of its code. The native code of all kernels follows in the same order.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ PROCESSOR = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
 
 
 class Packaged(NamedTuple):
-    """A precompiled kernel with its argument types as text.
+    """A precompiled kernel with its argument types as strings.
 
-    `occasion` numbers the first sample job in `building.occasions` that uses it. Kernels of one occasion are needed
+    `workload` numbers the first sample job in `building.occasions` that uses it. Kernels of one workload are needed
     together.
     """
 
@@ -43,14 +43,14 @@ class Packaged(NamedTuple):
 
 @cache
 def fits() -> bool:
-    """Whether this process can run the native code of the package."""
+    """Return whether this process can run the precompiled kernels."""
     triple = llvm.get_process_triple()
     return triple.startswith("x86_64") and "linux" in triple and sys.maxsize > 2**32
 
 
 @cache
 def packaged(folder: Path) -> dict[str, Packaged]:
-    """The kernels in the file of a folder, by name; none where there is no file, and without those that are damaged."""
+    """Return the precompiled kernels of a folder by name, skipping damaged ones; empty if there is no file."""
     try:
         head, _, code = (folder / FILE).read_bytes().partition(b"\n")
         found, at = {}, 0
@@ -65,7 +65,7 @@ def packaged(folder: Path) -> dict[str, Packaged]:
 
 
 def write(folder: Path, kernels: Iterable[Packaged]) -> None:
-    """Write the file of a folder."""
+    """Write the kernels file of a folder."""
     ordered = sorted(kernels, key=lambda each: each.kept.name)
     head = [
         [kept.name, kept.results, kinds, occasion, len(kept.code), hashlib.sha256(kept.code).hexdigest()]
@@ -76,5 +76,5 @@ def write(folder: Path, kernels: Iterable[Packaged]) -> None:
 
 
 def as_text(kinds: Kinds) -> list[Any]:
-    """The kinds of arguments with classes as text, for `packaged`."""
+    """Return the argument types with each class replaced by its "module:name" string, for the kernels file."""
     return [f"{kind.__module__}:{kind.__qualname__}" if isinstance(kind, type) else kind for kind in kinds]

@@ -21,7 +21,7 @@ LIGHT = 1
 
 @kernel
 def earlier_of(pasts, sends, event):
-    """The representative of the sender's previous send event; 0 if there is none."""
+    """Return the representative of the sender's previous send event; 0 if there is none."""
     return pasts.newest[sends.past[event], sends.sender[event]]
 
 
@@ -35,7 +35,7 @@ def is_remembered_alike(pasts, sends, one, other):
 
 @kernel
 def event_that_stands_for(pasts, sends, event):
-    """The representative of a new event: the first event that agrees with it in the details that pasts keep."""
+    """Return the first event that is equivalent to a new one at this abstraction level; it may be itself."""
     if sends.weight[0] == FULL:
         return event
     hash = mix(mix(mix(np.uint64(8), sends.sender[event]), sends.dests[event]), earlier_of(pasts, sends, event))

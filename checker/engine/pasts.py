@@ -1,7 +1,7 @@
-"""Compiled causal pasts: what a process knows after a send, a delivery or an internal event, what must precede what.
+"""Kernels that update and intern causal pasts after a send, a delivery or an internal event, and test delivery order.
 
-A message slot is sender * (sends per process) + number - 1, a bit in masks of 64-bit words. Equal contents get equal
-numbers.
+A set of messages is a mask of 64-bit words. A message's bit (its *slot*) is sender * (sends per process) + number - 1.
+A *timeline* lists the events of one process, for models that declare their own (semantic) dependencies.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -15,7 +15,7 @@ from .compiled import inlined, kernel
 from .past_detail import event_that_stands_for
 
 SEVERAL = 1 << 30
-"""Added to a bit mask of event numbers, it stands for a dependency on all of them (`histories.dependencies`)."""
+"""A flag: the other bits of the dependency are a mask of event numbers (see `histories.dependencies`)."""
 
 
 @kernel
@@ -26,13 +26,13 @@ def set_bit(words, slot):
 
 @kernel
 def has_bit(words, slot):
-    """Whether a mask holds a message slot."""
+    """Return whether a mask holds a message slot."""
     return (words[slot >> 6] >> np.uint64(slot & 63)) & np.uint64(1) != np.uint64(0)
 
 
 @kernel
 def is_subset(small, large):
-    """Whether every message of one mask is in the other."""
+    """Return whether every message of one mask is in the other."""
     for word in range(len(small)):
         if small[word] & ~large[word] != np.uint64(0):
             return False
@@ -41,7 +41,7 @@ def is_subset(small, large):
 
 @inlined
 def is_same_past(pasts, one, other):
-    """Whether two entries hold the same past."""
+    """Return whether two entries hold the same past."""
     same = pasts.owner[one] == pasts.owner[other] and pasts.timeline[one] == pasts.timeline[other]
     for process in range(pasts.newest.shape[1]):
         same = same and pasts.newest[one, process] == pasts.newest[other, process]
@@ -52,7 +52,7 @@ def is_same_past(pasts, one, other):
 
 @inlined
 def intern_past(pasts):
-    """The number of the past that was written at index `size`; it becomes a new entry only if there is no equal one."""
+    """Intern the past that was written at index `size`, and return its number."""
     new = pasts.size[0]
     hash = mix(mix(np.uint64(1), pasts.owner[new]), pasts.timeline[new])
     for process in range(pasts.newest.shape[1]):
@@ -100,7 +100,7 @@ def add_message(pasts, new, before, slot, bits):
 
 @kernel
 def behind(timelines, timeline, number, word):
-    """One word of the messages that event `number` of a process depends on, its own included; none for 0."""
+    """Return one word of the mask of messages that event `number` depends on, its own included; 0 for none."""
     if number <= 0:
         return np.uint64(0)
     if number >= SEVERAL:
@@ -117,13 +117,13 @@ def behind(timelines, timeline, number, word):
 
 @kernel
 def has_happened(depends, length):
-    """Whether a dependency names only events among the first `length` of a process."""
+    """Return whether a dependency refers only to the first `length` events of a process."""
     return depends <= length or (depends >= SEVERAL and (depends - SEVERAL) >> min(length, 30) <= 1)
 
 
 @kernel
 def timeline_after(timelines, sends, slots_per_process, timeline, event, delivery, depends):
-    """The timeline with one event more: a send, a delivery, or (`event` 0) an internal event."""
+    """Return the timeline with one more event: a send, a delivery, or (`event` 0) an internal event."""
     hash = mix(mix(mix(mix(np.uint64(5), timeline), event), delivery), depends)
     mask = np.uint64(len(timelines.table) - 1)
     place = hash & mask
@@ -156,7 +156,7 @@ def timeline_after(timelines, sends, slots_per_process, timeline, event, deliver
 
 @kernel
 def past_after_internal(pasts, timelines, sends, slots_per_process, past, depends):
-    """The past of a process just after an internal event on which others may depend."""
+    """Return the past of a process just after an internal event on which others may depend."""
     new = copy_past(pasts, past)
     pasts.timeline[new] = timeline_after(timelines, sends, slots_per_process, pasts.timeline[past], 0, 0, depends)
     return intern_past(pasts)
@@ -164,7 +164,7 @@ def past_after_internal(pasts, timelines, sends, slots_per_process, past, depend
 
 @kernel
 def past_after_send(pasts, sends, timelines, dest_bits, slots_per_process, past, event):
-    """The past of the sender just after it has sent `event`."""
+    """Return the past of the sender just after it has sent `event`."""
     new = copy_past(pasts, past)
     depends = sends.depends[event]
     if depends >= 0:
@@ -181,8 +181,8 @@ def past_after_send(pasts, sends, timelines, dest_bits, slots_per_process, past,
 
 @inlined
 def past_after_delivery(pasts, sends, timelines, dest_bits, slots_per_process, past, event, depends):
-    """The past of a process just after it has delivered the message of `event`. `depends` is -1 unless the order is
-    semantic."""
+    """Return the past of a process just after it has delivered the message of `event`. `depends` is -1 unless the order
+    is semantic."""
     new = copy_past(pasts, past)
     if depends >= 0:
         pasts.timeline[new] = timeline_after(
@@ -206,7 +206,7 @@ def past_after_delivery(pasts, sends, timelines, dest_bits, slots_per_process, p
 
 @kernel
 def past_of_deliveries(pasts, sends, past, destination):
-    """A past whose `own` mask holds the deliveries at `destination` that `past` knows of.
+    """Return a past whose `own` mask holds the deliveries at `destination` that `past` knows of.
 
     For the owner that is `past` itself. For another process it is the past before its newest known send, or else its
     initial past, which has the number `destination`.
@@ -219,7 +219,7 @@ def past_of_deliveries(pasts, sends, past, destination):
 
 @kernel
 def intern_send(pasts, sends, timelines, past, dests, depends, earlier):
-    """The number of the event in which the owner of `past` sends its next message to the set `dests`."""
+    """Return the number of the event in which the owner of `past` sends its next message to the set `dests`."""
     hash = mix(mix(mix(mix(np.uint64(2), past), dests), depends), earlier)
     mask = np.uint64(len(sends.table) - 1)
     place = hash & mask
@@ -255,7 +255,7 @@ def intern_send(pasts, sends, timelines, past, dests, depends, earlier):
 
 @inlined
 def is_due(pasts, sends, past, event):
-    """Whether all messages to the owner of `past` that must precede the message of `event` are delivered there."""
+    """Return whether the owner of `past` has delivered all its messages that must precede that of `event`."""
     before = sends.past[event]
     owner = pasts.owner[past]
     for word in range(pasts.own.shape[1]):
@@ -267,5 +267,5 @@ def is_due(pasts, sends, past, event):
 
 @inlined
 def is_delivered(pasts, sends, slots_per_process, past, event):
-    """Whether the message of `event` is delivered at the owner of `past`."""
+    """Return whether the message of `event` is delivered at the owner of `past`."""
     return has_bit(pasts.own[past], sends.sender[event] * slots_per_process + sends.number[event] - 1)

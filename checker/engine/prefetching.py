@@ -1,4 +1,4 @@
-"""Teaches the compiler `native.prefetch`. A prefetch changes no result, so this file is in no kernel's digest."""
+"""Implements `prefetch` for Numba as an LLVM instruction. It changes no result, so no kernel's digest covers it."""
 
 # mypy: disable-error-code="no-untyped-call, no-untyped-def"
 

@@ -1,13 +1,14 @@
-"""Breadth-first search with process symmetry: it keeps one state of each orbit.
+"""Breadth-first search with symmetry reduction: it stores one state of each orbit.
 
-An orbit is a set of states that differ only by a renaming of processes. If model states are functions of causal pasts,
-the pasts identify a global state, and their hashes under all renamings identify its orbit (`renaming_hashes`).
+An orbit is a set of states that differ only by a permutation of processes. If model states are functions of causal
+pasts, the pasts identify a global state, and their hashes under all permutations identify its orbit
+(`symmetry_hashes`).
 
 This is sound only if the model treats all processes alike. Three tests look for an exception. The first levels are
-explored in full and must be closed under renaming. Renamed calls must get renamed answers throughout. At the end,
+explored in full and must be closed under permutation. Permuted calls must give permuted results throughout. At the end,
 random walks sample the unreduced states.
 
-Each kept state was really reached from a kept parent, so a counterexample needs no renaming.
+Each stored state was really reached from a stored parent, so a counterexample needs no permutation.
 """
 
 from __future__ import annotations
@@ -55,23 +56,23 @@ REASONS = {
 
 
 class InFull(BreadthFirst):
-    """Explores all states of the first levels."""
+    """Explores all states of the first levels, to test the model's symmetry."""
 
     compare: Callable[[Missing], bool]
 
     def fill_in(self, missing: Missing) -> bool:
-        """Compute the missing local steps and compare them with those of renamed calls; False when interrupted."""
+        """Compute the missing local steps and check their symmetry; return False if interrupted."""
         return super().fill_in(missing) and self.compare(missing)
 
 
 class Sample(RandomWalks):
-    """Walks through all states at random."""
+    """Takes random walks through the unreduced states, to test the model's symmetry."""
 
     walks = WALKS
     compare: Callable[[Missing], bool]
 
     def fill_in(self, missing: Missing) -> bool:
-        """Compute the missing local steps and compare them with those of renamed calls; False when interrupted."""
+        """Compute the missing local steps and check their symmetry; return False if interrupted."""
         return super().fill_in(missing) and self.compare(missing)
 
 
@@ -97,16 +98,16 @@ class Orbits(Compacted):
             self.complete = True
 
     def name(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
-        """Write the names of the rows' orbits into `hashes`, and the sizes of the orbits."""
+        """Write the fingerprints of the states' orbits into `hashes`, and the orbits' sizes into `orbits`."""
         images = np.zeros(self.names.past.shape[1], np.uint64)
         name_rows_by_orbit(rows, count, self.space.processes, self.space.locals, self.names, images, hashes, orbits)
 
     def fill_in(self, missing: Missing) -> bool:
-        """Compute the missing local steps and compare them with those of renamed calls; False when interrupted."""
+        """Compute the missing local steps and check their symmetry; return False if interrupted."""
         return super().fill_in(missing) and self.compare(missing)
 
     def compare(self, missing: Missing) -> bool:
-        """Compare the new local steps with those of renamed calls. Raises UsageError if they differ."""
+        """Compare the new local steps with those of permuted calls. Raises UsageError if they differ."""
         self._name_objects()
         space = self.space
         call, images = np.zeros((2, len(self.renamings.process)), np.uint64)
@@ -120,15 +121,15 @@ class Orbits(Compacted):
 
     @property
     def orbits(self) -> int:
-        """How many states were kept, one of each orbit."""
+        """The number of stored states, one for each orbit."""
         return self.kept
 
     def objects_pairs(self) -> int:
-        """How many pairs of hashes of pasts, events and packets could collide, over all renamings."""
+        """Return how many pairs of hashes of pasts, events and packets could collide, over all permutations."""
         return sum(pairs_of(int(size) * len(self.renamings.process)) for size in self.names.size[:3])
 
     def weights(self, bundle: str) -> Array:
-        """For each local state or packet: the size of its orbit if it is the first reached member, else 0."""
+        """Return for each local state or packet the size of its orbit if it is the first reached member, else 0."""
         self._name_objects()
         objects = getattr(self.space, bundle)
         size = int(objects.size[0])
@@ -154,7 +155,7 @@ class Orbits(Compacted):
             raise UsageError(f"{ALIKE}: {REASONS[int(names.error[0])]}")
 
     def _walk(self) -> None:
-        """Take random walks without reduction. Raises UsageError if a renamed call gets a different answer."""
+        """Take random walks without reduction. Raises UsageError if a permuted call gives a different result."""
         walks = Sample(self.space, self.decoder, self.judge, self._own_watch(), [])
         walks.compare = self.compare
         walks.run()
@@ -163,7 +164,7 @@ class Orbits(Compacted):
         return Watch(Limits(seconds=self.watch.limits.seconds), None)
 
     def _try_first_levels(self) -> None:
-        """Raise UsageError unless each of the first levels is closed under renaming."""
+        """Raise UsageError unless each of the first levels is closed under permutation."""
         search = InFull(self.space, self.decoder, self.judge, self._own_watch(), [])
         search.compare = self.compare
         for level in search.levels():
@@ -182,14 +183,14 @@ class Orbits(Compacted):
 
 
 def renamings_of(space: StateSpace) -> Renamings:
-    """All renamings, the identity first."""
+    """Return all permutations of the processes, the identity first."""
     process = np.array(list(permutations(range(space.processes))), np.int64)
     dests = [[sum(1 << int(renaming[d - 1]) for d in dests) for renaming in process] for dests in space.sets]
     return Renamings(process, np.array(dests, np.uint64))
 
 
 def new_names(space: StateSpace) -> Names:
-    """Empty tables for the hashes under all renamings."""
+    """Return empty tables for the hashes under all permutations."""
     renamings, room = len(list(permutations(range(space.processes)))), 256
     return Names(
         np.zeros((room, renamings), np.uint64), np.zeros((room, renamings), np.uint64),

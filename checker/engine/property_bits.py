@@ -1,4 +1,8 @@
-"""Assigns a bit of `flags` to each property, and evaluates the properties that are written in Python."""
+"""Assigns a violation bit to each property, and evaluates the properties that are written in Python.
+
+`PropertyMonitor` checks properties of one local state, packet or step, and `GlobalMonitor` those that span processes.
+Each evaluates a property once for each distinct combination of the values that it reads.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +37,7 @@ MINIMALITY_PARTS = {
     "redundant in packets": PACKET_REDUNDANT,
 }
 MOST_OWN = 23
-"""The most properties in Python for one search: one for each bit of `flags` from USER upwards."""
+"""The most Python properties in one search: one for each bit of `flags` from `FIRST_USER_BIT` upwards."""
 
 BUILT_IN_BITS = {
     "CausalOrder": CAUSAL_ORDER,
@@ -45,7 +49,7 @@ BUILT_IN_BITS = {
 
 
 def bits_of(properties: tuple[str | UserProperty, ...]) -> dict[str, int]:
-    """Property name -> the bits of `flags` that mean it is violated. Raises UsageError for too many of the user's."""
+    """Map each property's name to its violation bits. Raises UsageError for too many Python properties."""
     if sum(isinstance(item, UserProperty) or item in ACROSS for item in properties) > MOST_OWN:
         raise UsageError(f"--property: at most {MOST_OWN} properties of your own in one search")
     bits = {}
@@ -60,7 +64,7 @@ def bits_of(properties: tuple[str | UserProperty, ...]) -> dict[str, int]:
 
 
 class Asked(NamedTuple):
-    """A user's property with its bit and its cached answers (True: violated). `key_of` gives the cache key."""
+    """A user's property with its bit and its cached results (True: violated). `key_of` gives the cache key."""
 
     item: UserProperty
     bit: int
@@ -94,7 +98,7 @@ class UserJudge:
         self._joint_steps = 0
 
     def _violated(self, kind: str, values: dict[str, Callable[[], Any]], key: dict[str, Any]) -> int:
-        """The bits of the properties of a kind that are violated; `key` has a number for each of the `values`."""
+        """Return the bits of the violated properties of one kind; `key` has a number for each of the `values`."""
         bits = 0
         for item, bit, key_of, answers in self.by_kind[kind]:
             asked = key_of(key)
@@ -106,7 +110,7 @@ class UserJudge:
         return bits
 
     def judge_objects(self) -> None:
-        """Judge the local states and packets that are new since the last call."""
+        """Check the local states and packets that are new since the last call."""
         space = self.space
         for number in range(self._locals, int(space.locals.size[0])):
             if self.by_kind["state"] and space.locals.model[number] != DOWN:
@@ -118,7 +122,7 @@ class UserJudge:
         self._packets = int(space.packets.size[0])
 
     def judge_new(self, missing: Missing) -> None:
-        """Judge the newly computed local steps, with their local states and packets."""
+        """Check the newly computed local steps, with their local states and packets."""
         self.judge_objects()
         known = self.space.known_steps
         for local, packet in missing.pairs[: missing.pair_count[0]].tolist():
@@ -130,7 +134,7 @@ class UserJudge:
             joint.flags[new] |= self.space.locals.flags[after]
 
     def judge_own(self, senders: Array, others: Array) -> None:
-        """Judge the send steps of the local states `senders`, and the internal steps of the local states `others`."""
+        """Check the send steps of the local states `senders`, and the internal steps of the local states `others`."""
         self.judge_objects()
         space = self.space
         for local in others.tolist():
@@ -147,13 +151,13 @@ class UserJudge:
                     self._judge_steps(local, message, int(space.send_steps.items[space.locals.sends[local] + choice]))
 
     def judge_receipts(self, pairs: Array, results: Array) -> None:
-        """Judge the receipts of (local state, packet) pairs; `results` has the first step of each pair."""
+        """Check the receipts of (local state, packet) pairs; `results` has the first step of each pair."""
         self.judge_objects()
         for (local, packet), step in zip(pairs.tolist(), results.tolist(), strict=True):
             self._judge_steps(local, packet, step)
 
     def _judge_steps(self, before: int, event: Message | int | None, step: int) -> None:
-        """Judge one local step and its alternatives; `event` is the message sent, the number of the packet or signal,
+        """Check one local step and its alternatives. `event` is the message sent, the number of the packet or signal,
         or None for an internal step."""
         space = self.space
         while step >= 0:

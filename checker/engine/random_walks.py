@@ -1,4 +1,4 @@
-"""Random walks from the initial state. Finding no violation is evidence, not proof."""
+"""Random walks from the initial state, with each transition equally likely. Finding no violation proves nothing."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LONGEST = 1000
 
 
 class RandomWalks(Search):
-    """Takes `walks` walks, chosen by `seed`. It remembers no states, so it cannot count them."""
+    """Takes `walks` walks, chosen by `seed`. It stores no states, so it cannot count them."""
 
     walks = 10_000
     seed = 0
@@ -66,17 +66,17 @@ class RandomWalks(Search):
         return bool(over)
 
     def widen(self, length: int) -> None:
-        """Make the row long enough for more packets in transit."""
+        """Lengthen the state vector to hold more packets in transit."""
         super().widen(length)
         self.row = widened(self.row, len(self.initial))
 
     def schedule_to(self, hit: Hit) -> tuple[Schedule, Array, Array]:
-        """The run that shows a violation, and the rows before and after its last event."""
+        """Return the run to a violation, and the state vectors before and after its last event."""
         bit = next(bit for bit, own in self.hits.items() if own is hit)
         actions = self.paths.get(bit, []) + ([hit.action] if hit.action >= 0 else [])
         return self.run_of(actions)
 
 
 def mixed(seed: int) -> int:
-    """A generator state, never 0, that differs for every seed."""
+    """Return a state for the random generator that is never 0 and differs for every seed."""
     return (seed * 0x9E3779B97F4A7C15 + 0x2545F4914F6CDD1D) % 2**64 or 1

@@ -1,8 +1,9 @@
-"""Kernels that compute 64-bit hashes, called names here, of objects and rows under every renaming of processes.
+"""Kernels for symmetry reduction: they hash objects and states under every permutation of the processes.
 
-The name of a past, a send event or a packet is a hash of its renamed content: sender, sequence number, destinations,
-known sends and deliveries. So an object and its renaming have the same names in another order. Objects with equal names
-are treated as equal; `fingerprints` bounds the probability of a collision.
+The hash of a past, a send event or a packet covers its permuted content: sender, sequence number, destinations, known
+sends and deliveries. So an object and its permutation have the same hashes in another order. Objects with equal hashes
+count as equal; `fingerprints` bounds the probability of a collision. `find_asymmetry` tests whether permuted model
+calls give permuted results, as the reduction assumes.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -20,18 +21,18 @@ from .pasts import has_bit
 SEMANTIC = 1
 STATE_AND_PAST = 2
 PACKET_AND_PAST = 3
-"""Codes of `Names.error`: why the causal pasts do not identify a global state."""
+"""Codes of `ObjectHashes.error`: why the causal pasts do not identify a global state."""
 
 
 class Renamings(NamedTuple):
-    """All r = n! renamings of the processes, the identity first: process to process, and set to set as bits."""
+    """All r = n! permutations, the identity first, applied to each process and each destination set (as bits)."""
 
     process: Array  # (r, n)
     dests: Array  # (number of destination sets, r)
 
 
 class Names(NamedTuple):
-    """The hashes of all objects under every renaming.
+    """The hashes of all objects under every permutation.
 
     `model` and `copies` serve to detect a past with two model states, or a send with two packets to one destination.
     Either sets `error`.
@@ -48,7 +49,7 @@ class Names(NamedTuple):
 
 @kernel
 def scramble(value):
-    """A bijection of 64-bit numbers without any pattern (the finaliser of splitmix64)."""
+    """Apply a pseudo-random bijection to a 64-bit number (the finaliser of splitmix64)."""
     z = np.uint64(value) + np.uint64(0x9E3779B97F4A7C15)
     z = (z ^ (z >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
     z = (z ^ (z >> np.uint64(27))) * np.uint64(0x94D049BB133111EB)
@@ -57,13 +58,13 @@ def scramble(value):
 
 @kernel
 def join(name, value):
-    """The name of a pair, in this order."""
+    """Return the hash of an ordered pair."""
     return scramble(scramble(name) + np.uint64(value))
 
 
 @kernel
 def name_event(event, renamings, pasts, sends, names):
-    """Hash a send event under every renaming. Its past must be hashed already."""
+    """Hash a send event under every permutation. Its past must be hashed already."""
     for renaming in range(len(renamings.process)):
         sender = renamings.process[renaming, sends.sender[event]]
         name = join(join(np.uint64(1), sender), sends.number[event])
@@ -73,7 +74,7 @@ def name_event(event, renamings, pasts, sends, names):
 
 @kernel
 def name_past(past, slots_per_process, renamings, pasts, names):
-    """Hash a past under every renaming. Its send events must be hashed already."""
+    """Hash a past under every permutation. Its send events must be hashed already."""
     n = pasts.newest.shape[1]
     for renaming in range(len(renamings.process)):
         known = np.uint64(0)
@@ -91,7 +92,7 @@ def name_past(past, slots_per_process, renamings, pasts, names):
 
 @kernel
 def name_objects(slots_per_process, renamings, pasts, sends, locals, packets, names):
-    """Name all pasts, events and packets that are new; note where two states or packets have one past."""
+    """Hash all new pasts, events and packets. Set `error` if two states or packets share one past."""
     pasts_done, events_done = names.size[0], max(1, names.size[1])
     for past in range(pasts_done, pasts.size[0]):
         if pasts.timeline[past] != 0:
@@ -124,9 +125,9 @@ def name_objects(slots_per_process, renamings, pasts, sends, locals, packets, na
 
 @kernel
 def name_orbit(images):
-    """The hash of an object's orbit, and the number of renamings that leave the object unchanged.
+    """Return the hash of an object's orbit, and the number of permutations that leave the object unchanged.
 
-    `images` has the object's hash under each renaming. Their sum is used, since their minimum would not be uniform.
+    `images` has the object's hash under each permutation. They are summed, since their minimum would not be uniform.
     """
     total = np.uint64(0)
     same = 0
@@ -139,8 +140,8 @@ def name_orbit(images):
 
 @kernel
 def name_rows_by_orbit(rows, count, processes, locals, names, images, hashes, orbits):
-    """The names of the orbits of rows, and how many states each orbit has. `images` is room for a name under each
-    renaming."""
+    """Write the fingerprint of each state's orbit into `hashes`, and its size into `orbits`. `images` is scratch space
+    with one entry for each permutation."""
     renamings = len(images)
     for index in range(count):
         images[:] = 0
@@ -161,7 +162,7 @@ def name_rows_by_orbit(rows, count, processes, locals, names, images, hashes, or
 
 @kernel
 def name_rows(rows, count, head, hashes, orbits):
-    """Write the fingerprints of rows into `hashes`, without symmetry: every orbit has size 1."""
+    """Write the fingerprints of state vectors into `hashes`, without symmetry: every orbit has size 1."""
     for index in range(count):
         name = np.uint64(5)
         for place in range(rows.shape[1]):
@@ -175,7 +176,7 @@ def name_rows(rows, count, head, hashes, orbits):
 
 @kernel
 def name_orbit_of_each(images, hashes, orbits):
-    """The names and the sizes of the orbits of objects with these names."""
+    """Write the hash and the size of each object's orbit, given its hashes under all permutations."""
     for index in range(len(images)):
         hashes[index], same = name_orbit(images[index])
         orbits[index] = images.shape[1] // same

@@ -1,8 +1,8 @@
-"""Kernels that edit a row: they insert and remove packets, update its hash and store it as a successor.
+"""Kernels that edit a state vector (`row`): they insert and remove packets, update its hash and store a successor.
 
-A row holds the n local states, the fault counts in one number (only if faults are allowed), the packets in transit, and
-then zeros. On unordered channels the packets are sorted by number. Otherwise they are sorted by channel, and within a
-channel by the order of transmission.
+A state vector holds the n local states, the fault counts in one number (only if faults are allowed), the packets in
+transit, and then zeros. On unordered channels the packets are sorted by number. Otherwise they are sorted by channel,
+and within a channel by the order of transmission.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -18,13 +18,13 @@ from .compiled import inlined, kernel
 from .local_verdicts import NEEDLESS_DELAY
 
 FAULT_BITS = 7
-"""Bits of the count of each kind of fault: duplicates, losses, crashes, restarts."""
+"""The number of bits for each fault counter: duplicates, losses, crashes, restarts."""
 
 
 class Found(NamedTuple):
     """The first violation of each property bit, in the order of expansion.
 
-    `mask` has the bits found. `row` and `action` say where; action -1 means that the row itself violates.
+    `mask` has the bits found. `row` and `action` give the state and the transition; action -1 means the state itself.
     """
 
     mask: Array
@@ -33,14 +33,14 @@ class Found(NamedTuple):
 
 
 class Scratch(NamedTuple):
-    """Working space of one kernel, one entry per packet in transit: its local step, whether it may be received now."""
+    """Scratch space, one entry per packet in transit: its receive step, and whether it may be received now."""
 
     status: Array
     allowed: Array
 
 
 class Successors(NamedTuple):
-    """The results of transitions, equal ones included: rows, their hashes, where they come from and by which action."""
+    """Successor state vectors, duplicates included, each with its hash, parent and action."""
 
     row: Array
     hash: Array
@@ -51,13 +51,13 @@ class Successors(NamedTuple):
 
 @kernel
 def hash_item(position, value):
-    """The contribution of one item to a row's hash: a sum, so that it is updated item by item."""
+    """Return one item's term in a state's hash. The hash is a sum, so it can be updated incrementally."""
     return mix(np.uint64(position) + np.uint64(0x51ED270B), value)
 
 
 @kernel
 def hash_row(row, head):
-    """The hash of a whole row, which does not depend on the order of its packets."""
+    """Return the hash of a whole state vector; it does not depend on the order of the packets."""
     total = np.uint64(0)
     for index in range(len(row)):
         if index < head:
@@ -69,9 +69,9 @@ def hash_row(row, head):
 
 @kernel
 def note(found, bits, row, action):
-    """Remember the first violation of each property in `bits`.
+    """Record the first violation of each property in `bits`.
 
-    A needless delay counts in rows only. Found on a step, it could hide a shorter run to another row of the level.
+    A needless delay counts in states only. Found on a step, it could hide a shorter run to another state of the level.
     """
     new = bits & ~found.mask[0] & ~(NEEDLESS_DELAY if action >= 0 else 0)
     if new != 0:
@@ -84,7 +84,7 @@ def note(found, bits, row, action):
 
 @kernel
 def add_successor(successors, hash, parent, action):
-    """Keep the row written at index `size`."""
+    """Commit the state vector that was written at index `size` as a successor."""
     new = successors.size[0]
     successors.hash[new] = mix(np.uint64(0), hash)
     successors.parent[new] = parent
@@ -94,7 +94,7 @@ def add_successor(successors, hash, parent, action):
 
 @kernel
 def insert_packet(row, head, queued, channels, packet):
-    """Put a packet where it belongs among those in transit; False when the row is full."""
+    """Insert a packet in sorted position; return False if the state vector is full."""
     end = head
     while end < len(row) and row[end] != 0:
         end += 1
@@ -115,7 +115,7 @@ def insert_packet(row, head, queued, channels, packet):
 
 @kernel
 def remove_packet(row, index):
-    """Take the packet at this index out of the row."""
+    """Remove the packet at this index from the state vector."""
     for place in range(index, len(row) - 1):
         row[place] = row[place + 1]
     row[len(row) - 1] = 0
@@ -123,8 +123,8 @@ def remove_packet(row, index):
 
 @inlined
 def transmit(row, step, system, packets, steps, local_packets, missing):
-    """Put the packets of the local step in transit. Returns what that adds to the row's hash; `missing.length` says how
-    long the row would have to be when it is too short."""
+    """Put the packets of a local step in transit, and return the change of the state's hash. If the state vector is too
+    short, set `missing.length` to the required length."""
     change = np.uint64(0)
     for item in range(steps.first[step], steps.first[step] + steps.length[step]):
         packet = local_packets.items[item]
@@ -137,7 +137,7 @@ def transmit(row, step, system, packets, steps, local_packets, missing):
 
 @kernel
 def take_step(row, process, step, system, locals, packets, steps, local_packets, missing):
-    """Let `process` take the local step in `row`. Returns what that adds to the row's hash."""
+    """Apply a local step of `process` to the state vector; return the change of its hash."""
     change = hash_item(process, steps.next[step]) - hash_item(process, row[process])
     row[process] = steps.next[step]
     locals.reached[steps.next[step]] = 1
@@ -146,13 +146,13 @@ def take_step(row, process, step, system, locals, packets, steps, local_packets,
 
 @kernel
 def faults_used(row, system, kind):
-    """How many faults of this kind (0 duplicates to 3 restarts) were used."""
+    """Return how many faults of this kind (0 duplicates, 1 losses, 2 crashes, 3 restarts) have occurred."""
     return (row[system.processes] >> (FAULT_BITS * kind)) & ((1 << FAULT_BITS) - 1)
 
 
 @kernel
 def use_fault(row, system, kind):
-    """Count one more fault; returns what that adds to the row's hash."""
+    """Count one more fault; return the change of the state's hash."""
     before = row[system.processes]
     row[system.processes] = before + (1 << (FAULT_BITS * kind))
     return hash_item(system.processes, row[system.processes]) - hash_item(system.processes, before)
@@ -160,7 +160,7 @@ def use_fault(row, system, kind):
 
 @inlined
 def start_successor(row, successors):
-    """The next free row of `successors`, as a copy of `row`."""
+    """Copy `row` into the next free entry of `successors`, and return that entry."""
     new = successors.row[successors.size[0]]
     for place in range(len(row)):
         new[place] = row[place]
@@ -169,7 +169,7 @@ def start_successor(row, successors):
 
 @kernel
 def is_repeated(row, system, packets, index):
-    """Whether an equal packet stands earlier in the row."""
+    """Return whether an equal packet occurs earlier in the state vector."""
     packet = row[system.head + index]
     other = index - 1
     while other >= 0 and packets.channel[row[system.head + other]] == packets.channel[packet]:

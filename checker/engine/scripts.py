@@ -1,4 +1,4 @@
-"""Destination sets as numbers, and scripted scenarios as the masks that the kernels read."""
+"""Encodes destination sets as numbers, and a scripted scenario as the bit masks that the kernels read."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .enabled_actions import Script
 
 
 def destination_choices(bounds: Bounds, scenario: Scenario | None) -> tuple[list[frozenset[int]], Array]:
-    """All destination sets that may occur, and per process the numbers of those it may choose (-1 beyond its last)."""
+    """Return all possible destination sets, and per process the numbers of those it may choose (padded with -1)."""
     if scenario is None:
         allowed = {p: list(bounds.destination_sets(p)) for p in range(1, bounds.processes + 1)}
     else:
@@ -29,7 +29,7 @@ def destination_choices(bounds: Bounds, scenario: Scenario | None) -> tuple[list
 
 
 def script_masks(bounds: Bounds, scenario: Scenario | None, sets: list[frozenset[int]], choices: Array) -> Script:
-    """The masks of a scenario; `on` is empty without one."""
+    """Return the masks of a scenario; their field `on` is empty if there is no scenario."""
     slots = bounds.processes * bounds.per_process
     words = -(-slots // 64)
     if scenario is None:

@@ -1,4 +1,8 @@
-"""The base class of all searches: working arrays, first violations, and the computing of missing local steps."""
+"""The base class of all explicit-state searches: buffers, first violations, and computing missing local steps.
+
+A `row` is a state vector (see `state_vectors`). Kernels expand states from cached local steps. If a step is not cached,
+the search calls the Python model and expands the state again.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +25,7 @@ from .successors import ALTERNATIVES, TOO_MANY_ALTERNATIVES, expand_rows
 from .visited import refill_rows
 
 BLOCK = 8192
-"""Rows expanded before the search checks its limits and computes missing local steps."""
+"""The number of states expanded before the search checks its limits and computes missing local steps."""
 
 BITS = 31
 
@@ -30,7 +34,7 @@ MOST_IN_TRANSIT = 500
 
 
 class Worker(NamedTuple):
-    """The arrays that one thread writes while it expands rows."""
+    """The arrays that one thread writes while it expands states."""
 
     missing: Missing
     found: Found
@@ -50,7 +54,7 @@ CycleFinder = Callable[["Search", list[Rows], bool], Lasso | None]
 
 
 class Hit:
-    """The first violation of one property bit: by `action` from `row` of level `depth`, or (-1) in that row."""
+    """The first violation of a property bit: `action` from state `row` at `depth`, or (action -1) that state."""
 
     def __init__(self, depth: int, row: int, action: int) -> None:
         self.depth = depth
@@ -59,7 +63,7 @@ class Hit:
 
     @property
     def steps(self) -> int:
-        """The length of the run that shows it."""
+        """The length of the run to the violation."""
         return self.depth + (self.action >= 0)
 
 
@@ -82,7 +86,7 @@ class Search:
         self.block = max(1, min(BLOCK, 200_000 // self.most_successors))
 
     def judge_initial_state(self) -> None:
-        """Note what is wrong before any step; to be called before `run`."""
+        """Record the violations in the initial state. Call this before `run`."""
         if self.judge.active:
             self.judge.judge_objects()
         flags = int(np.bitwise_or.reduce(self.space.locals.flags[self.initial[: self.space.processes]]))
@@ -94,12 +98,12 @@ class Search:
         raise NotImplementedError
 
     def schedule_to(self, hit: Hit) -> tuple[Schedule, Array, Array]:
-        """The run that shows a violation, and the rows before and after its last event."""
+        """Return the run to a violation, and the state vectors before and after its last event."""
         raise NotImplementedError
 
     @property
     def orbits(self) -> int | None:
-        """The number of states kept under process symmetry; None without symmetry."""
+        """The number of states stored under symmetry reduction; None without it."""
         return None
 
     @property
@@ -108,13 +112,13 @@ class Search:
         return None
 
     def weights(self, bundle: str) -> Array:
-        """How often each entry of `locals` or `packets` counts in the result: 1 if it was reached, else 0."""
+        """Return how often each entry of the table `locals` or `packets` counts: 1 if it was reached, else 0."""
         objects = getattr(self.space, bundle)
         reached: Array = objects.reached[: objects.size[0]]
         return reached
 
     def lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
-        """Return the actions that lead to the cycle that `find` finds, and those of the cycle; None without one."""
+        """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
         return None
 
     @property
@@ -124,7 +128,7 @@ class Search:
 
     @property
     def most_successors(self) -> int:
-        """An upper bound on the number of successors of a row."""
+        """An upper bound on the number of successors of a state."""
         space = self.space
         actions = 3 * space.most_packets + space.processes * (int(space.choices.shape[1]) + 3) + 1
         if space.graded:
@@ -136,7 +140,7 @@ class Search:
         return actions * ways + 1
 
     def block_size(self, kept: int) -> int:
-        """Rows that are expanded at a time: fewer near the limit of states, so that it is not passed by much."""
+        """Return how many states to expand at once: fewer near the limit on states, to limit the overshoot."""
         if self.space.system.channel == RENDEZVOUS:  # alternatives multiply, and are known only as the search goes on
             self.block = max(1, min(self.block, 1_000_000 // self.most_successors))
         if self.watch.limits.states is None:
@@ -144,11 +148,11 @@ class Search:
         return max(1, min(self.block, (self.watch.limits.states - kept) // self.most_successors))
 
     def tables(self, worker: Worker) -> tuple[Any, ...]:
-        """The arguments that all kernels of `successors` share."""
+        """Return the arguments that all kernels of `successors` share."""
         return expansion_arguments(self.space, self.space, worker)
 
     def new_worker(self, rows: int) -> Worker:
-        """Working space to expand `rows` rows at a time."""
+        """Allocate the buffers to expand `rows` states at a time."""
         space = self.space
         capacity = rows * self.most_successors
         width = len(self.initial)
@@ -163,7 +167,7 @@ class Search:
         )  # fmt: skip
 
     def prepare(self, worker: Worker, rows: int) -> None:
-        """Empty a worker's arrays, and make room for the successors and missing steps of `rows` rows."""
+        """Empty a thread's buffers, and reserve capacity for the successors and missing steps of `rows` states."""
         missing, space = worker.missing, self.space
         for count in (
             missing.pair_count, missing.local_count, missing.other_count, missing.joint_count, missing.row_count,
@@ -181,7 +185,7 @@ class Search:
                 array.resize((rows * each, *array.shape[1:]), refcheck=False)
 
     def fill_in(self, missing: Missing) -> bool:
-        """Compute the missing local steps; False when interrupted."""
+        """Compute the missing local steps; return False if interrupted."""
         if missing.length[0]:
             self.widen(int(missing.length[0]))
         if not self.space.complete(missing, self.watch.interrupted):
@@ -191,7 +195,7 @@ class Search:
         return True
 
     def widen(self, length: int) -> None:
-        """Lengthen all rows to hold more packets in transit. Raises ModelError beyond `MOST_IN_TRANSIT`."""
+        """Lengthen all state vectors to hold more packets in transit. Raises ModelError beyond `MAX_IN_TRANSIT`."""
         if length == TOO_MANY_ALTERNATIVES:
             raise ModelError(f"{self.space.calls.loaded.name}: more than {ALTERNATIVES} alternatives in one rendezvous")
         if length - self.space.system.head > MOST_IN_TRANSIT:
@@ -207,7 +211,7 @@ class Search:
         self.workers = tuple(self.new_worker(1) for _ in self.workers)
 
     def new_rows(self, likely: int, spare: int = 0) -> Rows:
-        """An empty store for `likely` rows. Room for `spare` more takes no memory until it is written."""
+        """Return an empty store for `expected` states, plus `spare` entries that take no memory until written."""
         width, capacity = len(self.initial), likely + spare
         return Rows(
             np.zeros((capacity, width), np.int32), np.zeros(capacity, np.int32), np.zeros(capacity, np.int32),
@@ -215,7 +219,7 @@ class Search:
         )  # fmt: skip
 
     def first_rows(self) -> Rows:
-        """A store that holds the initial state."""
+        """Return a store that holds the initial state."""
         rows = self.new_rows(64)
         rows.row[0] = self.initial
         rows.parent[0] = rows.action[0] = -1
@@ -224,7 +228,7 @@ class Search:
         return rows
 
     def enlarge(self, rows: Rows, extra: int) -> Rows:
-        """The store with room for `extra` more rows."""
+        """Return the store with capacity for `extra` more states."""
         reserve(rows, extra)
         needed = int(rows.size[0]) + extra
         if needed > len(rows.table) * FULL:
@@ -234,24 +238,24 @@ class Search:
         return rows
 
     def run_of(self, actions: list[int]) -> tuple[Schedule, Array, Array]:
-        """The events of a run given by its actions, and the rows before and after its last event."""
+        """Return the events of a sequence of actions, and the state vectors before and after the last one."""
         self.decoder.successor = self.successor
         _, before = self.decoder.schedule(self.initial, actions[:-1])
         schedule, after = self.decoder.schedule(self.initial, actions)
         return schedule, before, after
 
     def successor(self, row: Array, action: int) -> Array:
-        """The row to which an action of the expansion leads."""
+        """Return the state vector to which an action leads."""
         return next(new for other, new in self.successors(row) if other == action)
 
     def successors(self, row: Array) -> list[tuple[int, Array]]:
-        """The actions that are possible in a row, and the rows to which they lead."""
+        """Return the enabled actions of a state, each with the state vector to which it leads."""
         found = self._expanded(row[None]).successors
         size = int(found.size[0])
         return list(zip(found.action[:size].tolist(), found.row[:size].copy(), strict=True))
 
     def _expanded(self, rows: Array) -> Worker:
-        """The first worker after it has expanded these rows, outside the search's own order."""
+        """Expand these states outside the search's own order; return the buffers with their successors."""
         while True:
             rows = widened(rows, len(self.initial))
             worker = self.workers[0]
@@ -267,7 +271,7 @@ class Search:
                 self.judge.judge_new(worker.missing)
 
     def judge_across(self, rows: Array, hit_at: Callable[[int], Hit]) -> None:
-        """Judge the properties across processes on reachable `rows`; `hit_at` makes the Hit for a place in them."""
+        """Check the global properties on reachable states; `site_at` builds the violation for an index in `rows`."""
         across = self.judge.across
         for bit, item in across.items.items():
             if bit in self.hits or not len(rows):
@@ -283,7 +287,7 @@ class Search:
                 self.hits[bit] = hit_at(int(wrong[0]))
 
     def refused_sends(self, rows: Array) -> Array:
-        """Return the sends that the bound allows but that have no transition: Booleans (rows, processes * width)."""
+        """Return the sends that the bound allows but that have no transition: Booleans (states, processes * width)."""
         space, system = self.space, self.space.system
         locals_, processes = rows[:, : system.processes], np.arange(system.processes)
         sent = space.locals.sent[locals_]
@@ -303,7 +307,7 @@ class Search:
         return refused
 
     def progress_steps(self, rows: Array) -> tuple[Array, Array, Array]:
-        """Return all transitions except faults and unscripted sends: their indices in `rows`, actions and new rows."""
+        """Return all transitions except faults and unscripted sends: source indices, actions and successors."""
         found, system = self._expanded(rows).successors, self.space.system
         size, n = int(found.size[0]), system.processes
         place = found.action[:size] // ALTERNATIVES - n * system.width  # the layout is described in `successors`
@@ -311,7 +315,7 @@ class Search:
         return found.parent[:size][moves] >> 1, found.action[:size][moves], found.row[:size][moves]
 
     def held_by_scenario(self, row: Array) -> list[int]:
-        """Return the packets of a row whose receipt only an `arrive` line of the scenario prevents."""
+        """Return the packets of a state whose receipt only an `arrive` line of the scenario prevents."""
         if not self.space.script.arrived.any():
             return []
         worker, system = self._expanded(row[None]), self.space.system
@@ -321,12 +325,12 @@ class Search:
         return [packet for i, packet in packets if packet and worker.scratch.allowed[i] and first + 3 * i not in places]
 
     def _quiescent(self, rows: Array) -> list[int]:
-        """Return the indices of the rows in which no progress step is enabled."""
+        """Return the indices of the states in which no progress step is enabled."""
         still = np.setdiff1d(np.arange(len(rows)), self.progress_steps(rows)[0])
         return [index for index in still.tolist() if not self.held_by_scenario(rows[index])]
 
     def collect(self, found: Found, depth_of: Callable[[int], int]) -> None:
-        """Take over the violations that a kernel has noted and that are the first of their kind."""
+        """Copy the violations that a kernel has recorded, for the properties that have none yet."""
         for bit in bits_in(int(found.mask[0])):
             if bit not in self.hits:
                 position = bit.bit_length() - 1
@@ -344,11 +348,11 @@ def expansion_arguments(space: Any, marked: Any, worker: Worker) -> tuple[Any, .
 
 
 def widened(rows: Array, length: int) -> Array:
-    """The same rows with zeros at their ends."""
+    """Return the state vectors padded with zeros to `length`."""
     missing = length - rows.shape[-1]
     return np.pad(rows, [(0, 0)] * (rows.ndim - 1) + [(0, missing)]) if missing > 0 else rows
 
 
 def bits_in(flags: int) -> list[int]:
-    """The single bits of a mask."""
+    """Split a mask into its single bits."""
     return [1 << position for position in range(BITS) if flags >> position & 1]

@@ -1,10 +1,10 @@
-"""Shares large batches of model calls with a forked second process.
+"""Shares large batches of model calls with a forked worker process.
 
-The process is forked for the first large batch. Before each batch it receives the model states and packets that are new
-to it. The main process then takes blocks of calls from the front, and the second process from the back, until they
-meet. The answers are merged so that every value gets the same number as it would in a single process.
+The worker is forked for the first large batch. Before each batch it receives the model states and packets that are new
+to it. The main process then takes blocks of calls from the front, and the worker from the back, until they meet. The
+results are merged so that every value gets the same number as it would in a single process.
 
-A *question* is the arguments of one call, as a row of integers.
+A *request* is the arguments of one call, as a row of integers.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ Meanwhile = Callable[[], None]
 
 
 class Turn(NamedTuple):
-    """One batch for the second process: the kind of call, the arguments, and the values that are new to it."""
+    """One batch for the worker: the kind of call, the arguments, and the interned values that are new to it."""
 
     kind: int
     questions: Array
@@ -51,25 +51,25 @@ def nothing() -> None:
 
 
 class Helping:
-    """Calls the model, and uses a second process for large batches."""
+    """Calls the model, sharing large batches with a worker process."""
 
     def __init__(self, model: ModelAnswers, kinds: Sequence[Ask]) -> None:
-        """`kinds` has one function for each kind of call; each takes the integers of one question."""
+        """`functions` has one function for each kind of call; each takes the integers of one request."""
         self._model = model
         self._kinds = kinds
         self._helper: Helper | None = None
         self._in_batch = False
 
     def is_busy(self) -> bool:
-        """Whether the second process is making calls now."""
+        """Return whether the worker process is making calls now."""
         return self._in_batch and self._helper is not None and self._helper.sharing.has_free_blocks
 
     def ask_all(
         self, kind: int, questions: Array, interrupted: Interrupted, meanwhile: Meanwhile = nothing
     ) -> list[int] | None:
-        """Call the model for each row of `questions`; return the index of each answer, or None when interrupted.
+        """Call the model for each request; return the index of each result, or None if interrupted.
 
-        This process runs `meanwhile` before it takes its share. It makes the calls of `meanwhile` alone.
+        This process runs `meanwhile` before it takes its share. Model calls within `meanwhile` are not shared.
         """
         model, ask = self._model, self._kinds[kind]
         helper = self._help(len(questions), interrupted)
@@ -105,7 +105,7 @@ class Helping:
     def _answered_here(
         self, sharing: Sharing, ask: Ask, questions: Array, interrupted: Interrupted
     ) -> list[int] | None:
-        """The answers to the questions of the blocks that this process takes."""
+        """Make the calls of the blocks that this process takes; return their result indices, or None."""
         values: list[int] = []
         for block in range(blocks_of(questions)):
             if not sharing.take_first(block):
@@ -117,7 +117,7 @@ class Helping:
         return values
 
     def _help(self, count: int, interrupted: Interrupted) -> Helper | None:
-        """The second process, forked if a batch of `count` calls is worth it; else None.
+        """Return the worker process, forking it if a batch of `count` calls is worth it; else None.
 
         Forking needs a second processor, a built-in model (a user's model may have side effects) and a single thread (a
         fork does not copy threads).
@@ -136,12 +136,12 @@ class Helping:
 
 
 class Helper:
-    """A handle on the second process, which ends when the handle is released."""
+    """A handle on the worker process, which is killed when the handle is released."""
 
     def __init__(self, model: ModelAnswers, kinds: Sequence[Ask], interrupted: Interrupted) -> None:
         model.flush()
         self.told = model.sizes
-        """The snapshot up to which the second process knows our interned values."""
+        """The snapshot up to which the worker knows our interned values."""
         self.sharing = Sharing()
         turns, telling = os.pipe()
         hearing, parts = os.pipe()
@@ -157,23 +157,23 @@ class Helper:
         self.dismiss = weakref.finalize(self, _dismiss, os.getpid(), process, self._telling, self._hearing)
 
     def begin(self, turn: Turn) -> None:
-        """Send a batch to the second process. If that process has died, `end` notices."""
+        """Send a batch to the worker. If the worker has died, `end` notices."""
         self.sharing.begin(blocks_of(turn.questions))
         with suppress(BrokenPipeError):
             pickle.dump(turn, self._telling)
             self._telling.flush()
 
     def end(self) -> Part | None:
-        """Wait for the answers. None means that a call failed; the caller repeats it to get the full error."""
+        """Wait for the results. None means that a call failed; the caller repeats it to get the full error."""
         try:
-            part: Part | None = pickle.load(self._hearing)  # a copy of this process wrote it
+            part: Part | None = pickle.load(self._hearing)  # a fork of this process wrote it
         except EOFError:
             return None
         return part
 
 
 def _dismiss(owner: int, process: int, *pipes: BinaryIO) -> None:
-    if os.getpid() != owner:  # a later copy of the owner has this object too
+    if os.getpid() != owner:  # a later fork of the owner inherits this object
         return
     os.kill(process, signal.SIGKILL)
     os.waitpid(process, 0)
@@ -185,10 +185,10 @@ def _dismiss(owner: int, process: int, *pipes: BinaryIO) -> None:
 def _serve(
     model: ModelAnswers, kinds: Sequence[Ask], interrupted: Interrupted, turns: int, parts: int, sharing: Sharing
 ) -> None:
-    """Answer batches until the main process closes the pipe or a call fails. Never returns."""
+    """Process batches until the main process closes the pipe or a call fails. Never returns."""
     try:
         gc.disable()  # a collection would copy all memory
-        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the other process stops this one
+        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the main process stops the worker
         model.judge_facts = False
         known = model.sizes
         with os.fdopen(turns, "rb") as told, os.fdopen(parts, "wb") as telling:
@@ -215,17 +215,17 @@ def _serve(
 
 
 def blocks_of(questions: Sequence[Any] | Array) -> int:
-    """The number of blocks needed for these questions or answers."""
+    """Return the number of blocks needed for these requests or results."""
     return -(-len(questions) // BLOCK)
 
 
 def questions_of(block: int, questions: Array) -> Array:
-    """The questions of one block."""
+    """Return the requests of one block."""
     return questions[block * BLOCK : (block + 1) * BLOCK]
 
 
 def answered_in_turn(model: ModelAnswers, ask: Ask, questions: Array, interrupted: Interrupted) -> list[int] | None:
-    """Make the calls in this process; return the index of each answer, or None when interrupted."""
+    """Make the calls in this process; return the index of each result, or None if interrupted."""
     values = []
     for question in questions.tolist():
         if interrupted():

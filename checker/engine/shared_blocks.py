@@ -6,7 +6,7 @@ import mmap
 
 
 class Sharing:
-    """Two counters in shared memory: one process takes blocks from the front, the other from the back.
+    """A lock-free queue in shared memory: one process takes blocks from the front, the other from the back.
 
     Create it before the fork. When both processes reach a block at the same moment, both or neither may take it; the
     caller must check that afterwards.
@@ -22,7 +22,7 @@ class Sharing:
 
     @property
     def has_free_blocks(self) -> bool:
-        """Whether neither process has taken some block yet."""
+        """Whether some block is not taken yet."""
         return self._limits[0] < self._limits[1]
 
     def take_first(self, block: int) -> bool:

@@ -1,4 +1,7 @@
-"""The state space: it holds all interned objects, and calls the model for local steps that the kernels lack."""
+"""The state space: it holds all interned objects, and calls the model for the local steps that the kernels lack.
+
+A step takes two phases: a `call_*` method caches the model's result, then a `build_*` method adds the causal past.
+"""
 
 from __future__ import annotations
 
@@ -51,10 +54,10 @@ CHANNEL_RULES = {
     "rendezvous": RENDEZVOUS,
 }
 COPY, MESSAGE = 0, 1
-"""The kinds of call for `Helping.ask_all`: receive a copy, send a message."""
+"""The kinds of call for `ParallelCaller.call_all`: receive a copy, send a message."""
 
 ROOM = 100_000
-"""Local objects for which room is made at a time."""
+"""The number of local steps for which capacity is reserved at a time."""
 
 
 class StateSpace(Storage):
@@ -106,7 +109,7 @@ class StateSpace(Storage):
 
     @property
     def graded(self) -> bool:
-        """Whether all runs to a state have the same length, so that a search may forget earlier levels."""
+        """Whether all runs to a state have the same length, so that a search may discard earlier levels."""
         return self.system.direct and not self.rules.takes_own  # an own copy that waits takes a step more
 
     def keep_order(self) -> None:
@@ -119,7 +122,7 @@ class StateSpace(Storage):
             self._orders_by_events = True
 
     def initial_row(self) -> Array:
-        """The initial global state; always the same row."""
+        """Intern the initial global state and return its state vector, which is always the same."""
         row = np.zeros(self.system.head + self.most_packets, np.int32)
         starts = []
         for process in range(self.processes):
@@ -135,7 +138,7 @@ class StateSpace(Storage):
         return row
 
     def new_missing(self, rows: int, successors: int) -> Missing:
-        """Empty lists for the missing steps of `rows` rows with `successors` successors each."""
+        """Return empty lists for the missing steps of `rows` states with `successors` successors each."""
         each = self.most_missing_pairs(successors)
 
         def count() -> Array:
@@ -151,11 +154,11 @@ class StateSpace(Storage):
         )  # fmt: skip
 
     def most_missing_pairs(self, successors: int) -> int:
-        """An upper bound on the number of receipts that can be missing for one row."""
+        """Return an upper bound on the number of receipts that can be missing for one state."""
         return self.most_packets + (successors if self.system.channel == RENDEZVOUS else 0)
 
     def complete(self, missing: Missing, interrupted: Callable[[], bool]) -> bool:
-        """Remove duplicates from `missing` and compute all its local steps; False when interrupted."""
+        """Remove duplicates from `missing` and compute all its local steps; return False if interrupted."""
         self.known_steps = reserve_map(self.known_steps, int(missing.pair_count[0]))
         distinct_missing(missing, self.known_steps, self.locals)
         pairs, locals_, others = (int(c[0]) for c in (missing.pair_count, missing.local_count, missing.other_count))
@@ -177,15 +180,17 @@ class StateSpace(Storage):
     def ask_receipts(
         self, pairs: Array, interrupted: Callable[[], bool], meanwhile: Callable[[], None] = nothing
     ) -> bool:
-        """Ask the model for the receipts of distinct pairs of a local state and a packet; False when interrupted.
-        `meanwhile` is done at the same time, or before."""
+        """Call the model for distinct (local state, packet) pairs; return False if interrupted.
+
+        `meanwhile` runs concurrently with the calls, or before them.
+        """
         wanted = np.zeros((len(pairs), 2), np.int32)
         self.receive_answers = reserve_map(self.receive_answers, len(pairs))
         found = unanswered_receives(pairs, len(pairs), self.locals, self.packets, self.receive_answers, wanted)
         return self.ask_copies(wanted[:found], interrupted, meanwhile)
 
     def ask_copies(self, wanted: Array, interrupted: Callable[[], bool], meanwhile: Callable[[], None]) -> bool:
-        """As `ask_receipts`, for pairs of a model state and a copy that are marked as asked in `receive_answers`."""
+        """Like `call_receives`, for (model state, copy) pairs that are marked as requested in the cache."""
         states, copies = self.model.states, self.model.copies
         self._ask_program(lambda: [(states[s], copies[c]) for s, c in wanted.tolist()], interrupted)
         values = self.helping.ask_all(COPY, wanted, interrupted, meanwhile)
@@ -198,7 +203,7 @@ class StateSpace(Storage):
     def ask_sends(
         self, senders: Array, interrupted: Callable[[], bool], meanwhile: Callable[[], None] = nothing
     ) -> bool:
-        """Ask the model for the sends of distinct local states, as `ask_receipts`."""
+        """Like `call_receives`, for the sends of distinct local states."""
         wanted = np.zeros((len(senders) * self.choices.shape[1], 4), np.int32)
         self.send_answers = reserve_map(self.send_answers, len(wanted))
         found = unanswered_sends(
@@ -214,7 +219,7 @@ class StateSpace(Storage):
         return True
 
     def _check(self) -> None:
-        """Raise ModelError if a kernel found a mistake in an answer of the model."""
+        """Raise ModelError if a kernel found an error in the result of a model call."""
         if not self.rules.error[0]:
             return
         name, process = self.calls.loaded.name, int(self.rules.error[1]) + 1
@@ -231,14 +236,14 @@ class StateSpace(Storage):
         raise ModelError(f"{name}: process {process} delivers or passes on a message {what}")
 
     def answer_to_copy(self, model: int, copy: int) -> Sequence[Step]:
-        """Offer the copy with number `copy` to the model state with number `model`, and return the answer."""
+        """Return the model's steps when the model state number `model` is offered the packet number `copy`."""
         packet = self.model.copies[copy]
         if isinstance(packet, Packet):
             return self.calls.receive(self.model.states[model], packet)
         return self.calls.signal(self.model.states[model], packet)
 
     def answer_to_message(self, model: int, owner: int, number: int, choice: int) -> Sequence[Step]:
-        """What the model answers when the application sends message `number` to a chosen destination set."""
+        """Return the model's steps when the application sends message `number` to a chosen destination set."""
         steps = self.calls.send(self.model.states[model], self._message(owner, number, choice))
         if self._orders_by_events and self.rules.takes_own and any(p.to == p.sender for s in steps for p in s.packets):
             raise UsageError(
@@ -252,12 +257,12 @@ class StateSpace(Storage):
         return self.calls.build_message(owner + 1, number, self.sets[self.choices[owner, choice]], earlier)
 
     def _ask_program(self, wanted: Callable[[], list[tuple[Any, Any]]], interrupted: Callable[[], bool]) -> None:
-        """If the model is a program, have it answer the `wanted` pairs of a state and an input in one batch."""
+        """If the model is an external program, send it the `wanted` (state, input) pairs in one batch."""
         if self.calls.program:
             self.calls.program.ask_ahead(wanted(), interrupted)
 
     def ask_internals(self, locals_: Array, interrupted: Callable[[], bool]) -> Array | None:
-        """Ask the model for internal steps; return the index of each answer, or None when interrupted."""
+        """Call the model for internal steps; return the index of each result, or None if interrupted."""
         if self.calls.program and not self.calls.program.answers.sets_timers:
             return np.full(len(locals_), -1, np.int32)
         states = self.model.states
@@ -276,7 +281,7 @@ class StateSpace(Storage):
         return values[places]
 
     def enter_receipts(self, pairs: Array) -> Array:
-        """Enter receipts that the model was asked for. Returns their first steps, WAITS or WAITS_NEEDLESSLY."""
+        """Build the receive steps from cached calls. Return each pair's first step, WAITS or WAITS_NEEDLESSLY."""
         work = new_work(len(pairs))
         prepare_receives(
             pairs, self.receive_answers, self.pasts, self.sends, self.locals, self.packets, self.rules, work
@@ -285,7 +290,7 @@ class StateSpace(Storage):
         return work.result
 
     def enter_sends(self, wanted: Array) -> None:
-        """Enter the sends of local states that the model was asked for."""
+        """Build the send steps of these local states from cached calls."""
         width = self.choices.shape[1]
         work = new_work(len(wanted) * width)
         prepare_sends(wanted, self.send_answers, self.pasts, self.locals, self.choices, work)
@@ -294,7 +299,7 @@ class StateSpace(Storage):
         append(self.send_steps, work.result)
 
     def enter_others(self, wanted: Array, internal: Array) -> None:
-        """Enter the internal steps of local states, from their first answers on, and their faults."""
+        """Build the internal steps and faults of these local states; `internal` has their result indices."""
         work = new_work(len(wanted))
         work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, BY_ITSELF, internal, NONE
         if self.system.has_internal:
@@ -359,5 +364,5 @@ class StateSpace(Storage):
 
 
 def new_work(count: int) -> Work:
-    """An empty batch of `count` local steps."""
+    """Return an empty batch of `count` local steps."""
     return Work(*(np.zeros(count, np.int64) for _ in Work._fields))

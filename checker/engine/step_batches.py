@@ -42,7 +42,7 @@ def prepare_receives(pairs, answered, pasts, sends, locals, packets, rules, work
 
 @kernel
 def put_steps(pairs, known_steps, results):
-    """Enter the results of receipts into the map of local steps."""
+    """Store the results of receipts in the map of local steps."""
     for index in range(len(results)):
         key = pair_key(pairs[index, 0], pairs[index, 1])
         known_steps.values[place_of(known_steps.keys, key)] = results[index]
@@ -56,7 +56,7 @@ def next_number(locals, local):
 
 @kernel
 def send_key(model, number, owner, choice, choices):
-    """The key of one call of the model's `send`."""
+    """Return the cache key of one call of the model's `send`."""
     return pair_key(model, (number * choices.shape[0] + owner) * choices.shape[1] + choice)
 
 

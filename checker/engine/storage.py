@@ -24,10 +24,10 @@ from .arrays import (
 
 
 class Storage:
-    """All bundles, small at first."""
+    """All tables of one exploration. They start small and grow on demand."""
 
     def __init__(self, processes: int, words: int) -> None:
-        """Nothing is interned yet but the entries that stand for "none"."""
+        """Create the tables, empty except for the entries that stand for "none"."""
         n, w, room = processes, words, 256
 
         def ints(*shape: int) -> Array:
@@ -74,7 +74,7 @@ class Storage:
         self.known_steps, self.receive_answers, self.send_answers = new_map(), new_map(), new_map()
 
     def make_room(self, steps: int, delivered: int, transmitted: int, held: int) -> None:
-        """Make room for `steps` local steps. The other arguments are upper bounds for a single step."""
+        """Reserve capacity for `steps` local steps. The other arguments are upper bounds for a single step."""
         pasts = steps * (delivered + 1) + 1
         self.pasts = reserve_hashed(self.pasts, pasts)
         self.timelines = reserve_hashed(self.timelines, pasts)

@@ -1,8 +1,8 @@
-"""Kernels that compute the successors of global states.
+"""Kernels that compute the successors of a global state, given as a state vector (`row`, see `state_vectors`).
 
-An action is the number place * ALTERNATIVES + alternative. The send of process p to its c-th destination set has the
-place p * width + c (see `System`). Then follow n places for internal steps, one for joint steps, n for crashes and n
-for restarts. Last come three places for each packet of the row: receive, duplicate, lose.
+An action is the number index * MAX_ALTERNATIVES + alternative. The send of process p to its c-th destination set has
+the index p * width + c (see `SystemConfig`). Then follow n indices for internal steps, one for joint steps, n for
+crashes and n for restarts. Last come three indices for each packet in transit: receive, duplicate, lose.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -48,7 +48,7 @@ from .rows import (
 ALTERNATIVES = 1024
 
 TOO_MANY_ALTERNATIVES = 1 << 30
-"""In `Missing.length`: a rendezvous has more than ALTERNATIVES combinations."""
+"""In `MissingSteps.length`: a rendezvous has more than `MAX_ALTERNATIVES` combinations."""
 
 
 @inlined
@@ -56,7 +56,7 @@ def add_receives(
     row, number, count, base, system, script, pasts, sends, held, locals, packets, steps, local_packets, missing, found,
     scratch, successors,
 ):  # fmt: skip
-    """Add the receipts that the channel allows."""
+    """Add the successors by the receipts that the channel allows. `base` is the hash of `row`."""
     first = first_packet_place(system)
     for index in range(count):
         if not scratch.allowed[index]:
@@ -70,7 +70,7 @@ def add_receives(
         alternative = 0
         while step >= 0:
             action = (first + 3 * index) * ALTERNATIVES + alternative
-            # written out, since a call passes every array of every bundle
+            # inlined by hand, since a call passes every array of every table
             new = successors.row[successors.size[0]]
             for place in range(system.head + index):
                 new[place] = row[place]
@@ -163,7 +163,7 @@ def add_sends(
     row, number, base, system, script, pasts, locals, packets, steps, known_steps, send_steps, local_packets, missing,
     found, successors,
 ):  # fmt: skip
-    """Add the sends. Returns False if a rendezvous needs a receipt that is not computed yet."""
+    """Add the successors by sends. Return False if a rendezvous needs a receipt that is not computed yet."""
     scripted = len(script.on) > 0
     complete = True
     for process in range(system.processes):
@@ -207,7 +207,7 @@ def add_others(
     row, number, count, base, system, locals, packets, steps, local_packets, joints, joint_steps, missing, found,
     successors,
 ):  # fmt: skip
-    """Add internal and joint steps and faults."""
+    """Add the successors by internal steps, joint steps and faults."""
     n = system.processes
     internal = n * system.width
     for process in range(n):
@@ -267,7 +267,7 @@ def add_others(
 
 @kernel
 def first_packet_place(system):
-    """The place of the first packet's receipt."""
+    """Return the action index of the first packet's receipt."""
     return system.processes * system.width + 3 * system.processes + 1
 
 
@@ -276,8 +276,8 @@ def expand_row(
     row, number, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
     joint_steps, system, script, missing, found, scratch, successors,
 ):  # fmt: skip
-    """Add the results of all transitions of `row`, whose number is `number`, to `successors`. Returns False when local
-    steps are missing or a row is too short; then nothing was added."""
+    """Add all successors of the state `row`, whose number is `number`, to `successors`. If local steps are missing or
+    the state vector is too short, add nothing and return False."""
     count = 0
     while system.head + count < len(row) and row[system.head + count] != 0:
         count += 1
@@ -333,8 +333,8 @@ def expand_rows(
     even, odd, numbers, begin, end, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets,
     joints, joint_steps, system, script, missing, found, scratch, successors,
 ):  # fmt: skip
-    """Expand rows `numbers[begin:end]` of a level kept in two halves: row 2 i is even[i], row 2 i + 1 is odd[i]. Rows
-    whose local steps are missing go to `missing.rows`."""
+    """Expand the states `numbers[begin:end]` of a level in two halves: state 2 i is even[i], and 2 i + 1 is odd[i].
+    List the states with missing local steps in `missing.rows`."""
     for place in range(begin, end):
         later = numbers[min(place + 12, end - 1)]
         prefetch(even if later & 1 == 0 else odd, later >> 1)
@@ -355,10 +355,10 @@ def walk_at_random(
     row, path, length, random, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets,
     joints, joint_steps, system, script, missing, found, scratch, successors, budget,
 ):  # fmt: skip
-    """Take random steps from `row`, each transition alike, writing the states into `row` and the actions into `path`.
+    """Take uniformly random steps, updating `row` and appending the actions to `path`; return whether the walk ended.
 
-    Comes back when the walk is over (the row has no successor), a local step is missing, a new violation was noted, or
-    after `budget` steps. `random` is the state of a 64-bit xorshift generator, never 0. Returns whether it is over.
+    Stops at a state without successors, a missing local step or a new violation, or after `budget` steps. `random` is
+    the state of a 64-bit xorshift generator, never 0.
     """
     known = found.mask[0]
     for _ in range(budget):

@@ -18,7 +18,7 @@ ROOM = 1 << 20
 
 
 class Agreed(NamedTuple):
-    """A table from the hash of a call's orbit to the hash of its answer."""
+    """A table from the hash of a call's orbit to the hash of its result."""
 
     calls: Array
     answers: Array
@@ -26,14 +26,14 @@ class Agreed(NamedTuple):
 
 
 def new_agreed() -> Agreed:
-    """An empty table."""
+    """Return an empty table of call outcomes."""
     return Agreed(np.zeros(ROOM, np.uint64), np.zeros(ROOM, np.uint64), np.zeros(1, np.int64))
 
 
 @kernel
 def name_answer(first, call, locals, steps, names, images):
-    """The name of an answer: the local states that its alternatives lead to, each with the call, and their flags.
-    `images` is room for a name under each renaming."""
+    """Hash a call's result: the local states that its alternatives lead to, each with the call, and their flags.
+    `images` is scratch space with one entry for each permutation."""
     if first < 0:
         return scramble(np.uint64(1 - first))
     total = np.uint64(0)
@@ -50,7 +50,7 @@ def name_answer(first, call, locals, steps, names, images):
 
 @kernel
 def agrees(agreed, call, answer):
-    """Whether renamings of this call got the same answer. The first answer of an orbit is stored if there is room."""
+    """Return whether permutations of this call had the same result. Store an orbit's first result if it fits."""
     name, _ = name_orbit(call)
     place = place_of_name(agreed.calls, name)
     if agreed.calls[place] != np.uint64(0):
@@ -67,9 +67,9 @@ def first_disagreement(
     pairs, pair_count, wanted, local_count, pasts, locals, packets, steps, known_steps, send_steps, choices, names,
     renamings, agreed, call, images,
 ):  # fmt: skip
-    """1 + the index of the first receipt or send whose renaming got a different answer; 0 if all agree.
+    """Return 1 + the index of the first receipt or send whose permutation had another result; 0 if all agree.
 
-    `call` and `images` are scratch arrays with one entry for each renaming.
+    `call` and `images` are scratch arrays with one entry for each permutation.
     """
     for index in range(pair_count):
         local, packet = pairs[index, 0], pairs[index, 1]

@@ -1,4 +1,4 @@
-"""Runs the two halves of a job at the same time."""
+"""Runs the two halves of a search step on two threads."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 FEW = 256
-"""With fewer rows than this, a second thread costs more than it saves."""
+"""With fewer states than this, a second thread costs more than it saves."""
 
 
 class TwoThreads:
@@ -17,7 +17,7 @@ class TwoThreads:
         self._pool: ThreadPoolExecutor | None = None
 
     def on_both(self, task: Callable[[int], None], rows: int) -> None:
-        """Call `task(0)` and `task(1)`, in parallel if they have enough rows and a second processor is free."""
+        """Call `task(0)` and `task(1)`, in parallel if `states` is large enough and a second processor is free."""
         if rows < FEW or self._is_busy():
             task(0)
             task(1)
@@ -28,7 +28,7 @@ class TwoThreads:
         second.result()
 
     def close(self) -> None:
-        """Wait for the second thread and end it, so that the process can fork. `on_both` starts it again."""
+        """Wait for the second thread and end it, so that the process can fork. `run_both` starts it again."""
         if self._pool is not None:
             self._pool.shutdown()
             self._pool = None

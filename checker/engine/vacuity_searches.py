@@ -1,4 +1,7 @@
-"""Searches that follow a check: can a sender be blocked, how many sends can a run have, can a scenario finish?"""
+"""Follow-up searches that detect vacuous results, in which a property holds only because little can happen.
+
+They find out whether a sender can be blocked, how many sends a run can have, and whether a scenario can finish.
+"""
 
 from __future__ import annotations
 
@@ -106,7 +109,7 @@ def why_unfinished(calls: ModelCalls, bounds: Bounds, scenario: Scenario, watch:
 
 
 def _missing_event(space: StateSpace, reached: Array, scenario: Scenario) -> str:
-    """Name the first send, or else delivery, that is in none of the `reached` states (shape: states, processes)."""
+    """Describe the first send, or else delivery, that is in no `reached` state (shape: states, processes)."""
     sent = space.locals.sent[reached].max(axis=0)
     delivered = np.bitwise_or.reduce(space.pasts.own[space.locals.past[reached]], axis=0)
     for message in scenario.messages:

@@ -1,7 +1,7 @@
-"""Compiled exact deduplication: a store of rows in which every row is entered once.
+"""Kernels for the exact set of visited states, which stores each state vector (`row`) once.
 
-A place of the open-addressing table holds the high half of the row's hash and its index + 1; equal halves are settled
-by comparing the rows, so two different states are never taken for one.
+A slot of the open-addressing hash index holds the high half of the state's hash and its number + 1. If the halves are
+equal, the vectors are compared in full, so two different states are never confused.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -16,12 +16,12 @@ from .rows import hash_row
 from .successors import expand_row
 
 GROUP = 64
-"""Successors whose places in the table are loaded together, before the first of them is entered."""
+"""The number of successors whose hash slots are prefetched together before the first is inserted."""
 
 
 @kernel
 def enter_row(rows, row, hash, parent, action):
-    """Add `row` unless an equal one is there; returns whether it is new. `rows` must have room."""
+    """Add a state vector unless it is stored already; return whether it is new. `rows` must have capacity."""
     mask = np.uint64(len(rows.table) - 1)
     tag = hash & np.uint64(0xFFFFFFFF00000000)
     place = hash & mask
@@ -49,7 +49,7 @@ def enter_row(rows, row, hash, parent, action):
 
 @kernel
 def find_row(rows, row, hash):
-    """The number of a row that is in the store; -1 for none."""
+    """Return the number of a state vector in the store; -1 if it is absent."""
     mask = np.uint64(len(rows.table) - 1)
     tag = hash & np.uint64(0xFFFFFFFF00000000)
     place = hash & mask
@@ -68,7 +68,7 @@ def find_row(rows, row, hash):
 
 @kernel
 def refill_rows(table, rows, head):
-    """Enter all rows into an empty table."""
+    """Insert all stored states into an empty hash index."""
     mask = np.uint64(len(table) - 1)
     for number in range(rows.size[0]):
         hash = mix(np.uint64(0), hash_row(rows.row[number], head))
@@ -80,13 +80,13 @@ def refill_rows(table, rows, head):
 
 @kernel
 def half_of(row, head):
-    """The half of a level in which a row is kept: the first bit of its hash."""
+    """Return the half of a level that stores this state: the top bit of its hash."""
     return mix(np.uint64(0), hash_row(row, head)) >> np.uint64(63)
 
 
 @kernel
 def enter_half(rows, half, successors):
-    """Enter those successors whose hash begins with the bit `half`: each of two threads keeps one half of a level."""
+    """Insert the successors whose hash has the top bit `half`; each of two threads fills one half of a level."""
     mask = np.uint64(len(rows.table) - 1)
     cells, width = flat(rows.row), rows.row.shape[1]
     size = successors.size[0]
@@ -95,7 +95,7 @@ def enter_half(rows, half, successors):
         for index in range(end, min(end + GROUP, size)):
             hash = successors.hash[index]
             prefetch(rows.table, (hash & mask) * np.uint64(hash >> np.uint64(63) == np.uint64(half)))
-        for index in range(begin, end):  # multiplying by a truth value avoids branches that cannot be predicted
+        for index in range(begin, end):  # multiplying by a Boolean avoids branches that cannot be predicted
             hash = successors.hash[index]
             entry = rows.table[(hash & mask) * np.uint64(hash >> np.uint64(63) == np.uint64(half))]
             twin = np.int64(entry & np.uint64(0xFFFFFFFF)) * np.int64((entry ^ hash) >> np.uint64(32) == np.uint64(0))
@@ -113,9 +113,9 @@ def expand_depth_first(
     stack, stack_size, depths, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets,
     joints, joint_steps, system, script, missing, found, scratch, successors, rows, budget, done,
 ):  # fmt: skip
-    """Expand the newest unexpanded row of `rows` again and again, at most `budget` times, until a local step is missing
-    (then the row stays on the stack). `done` counts expanded rows and transitions, and holds the largest depth. All
-    arrays must have room."""
+    """Expand the state on top of the stack, up to `budget` times. If a local step is missing, stop and leave the state
+    on the stack. `done` counts expanded states and transitions, and holds the largest depth. All arrays must have
+    enough capacity."""
     while stack_size[0] > 0 and done[0] < budget:
         number = stack[stack_size[0] - 1]
         successors.size[0] = 0

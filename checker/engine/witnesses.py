@@ -1,4 +1,4 @@
-"""Explains a violation in words, given its property bit and the run that ends with it."""
+"""Explains a counterexample in words, given the violated property bit and the run that ends with the violation."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ from .property_bits import MINIMALITY_PARTS
 
 
 def explain(decoder: Decoder, bit: int, name: str, schedule: Schedule, before: Array, after: Array) -> Witness:
-    """What is wrong at the end of a run. `before` and `after` are the rows around its last event; for what is wrong in
-    a state rather than in a step they are the same row."""
+    """Return the run with an explanation of the violation at its end. `before` and `after` are the state vectors around
+    its last event; they are the same if a state, rather than a step, violates the property."""
     last = schedule[-1] if schedule else None
     if bit == CAUSAL_ORDER:
         return _too_early(schedule, decoder.whole_state(before), decoder.whole_state(after))
@@ -53,7 +53,7 @@ def explain(decoder: Decoder, bit: int, name: str, schedule: Schedule, before: A
 
 
 def undelivered(state: WholeState) -> set[tuple[int, MessageId]]:
-    """(destination, message): sent, and not delivered at a destination that has not crashed."""
+    """Return the (destination, message) pairs that are sent and undelivered, except at crashed destinations."""
     found = set()
     for _, past, _, _ in state.locals:
         for sent in past.sent:
@@ -65,7 +65,7 @@ def undelivered(state: WholeState) -> set[tuple[int, MessageId]]:
 
 
 def _too_early(schedule: Schedule, before: WholeState, after: WholeState) -> Witness:
-    """The first message that a process delivers although one that must precede it is not delivered there."""
+    """Explain the first message that a process delivers before one that must precede it."""
     for process, (old, new) in enumerate(zip(before.locals, after.locals, strict=True), 1):
         earlier, now = old[1].delivered_at(process), new[1].delivered_at(process)
         for sent in sorted((s for s in new[1].sent if s.id in now - earlier), key=lambda s: s.id):
@@ -82,7 +82,7 @@ def _too_early(schedule: Schedule, before: WholeState, after: WholeState) -> Wit
 
 
 def _explain_fact(decoder: Decoder, bit: int, schedule: Schedule, after: Array, last: Event | None) -> Witness:
-    """The smallest fact that is missing or redundant in a state, the acting process's first, or in a packet."""
+    """Explain the smallest missing or redundant fact in a packet or a state, the acting process's first."""
     kind = "missing" if bit in (STATE_MISSING, PACKET_MISSING) else "redundant"
     calls = decoder.space.calls
     processes = list(range(1, decoder.space.processes + 1))
@@ -117,7 +117,7 @@ def _claim(holder: str, kind: str, verb: str, fact: tuple[MessageId, int]) -> st
 
 
 def _needless(decoder: Decoder, row: Array) -> tuple[int, Sent]:
-    """The first process that holds back a message although it has delivered all predecessors, and that message."""
+    """Return the first process that holds back a deliverable message, and that message."""
     state = decoder.whole_state(row)
     found: list[tuple[int, Sent]] = []
     for packet, sent in state.transit:
@@ -143,5 +143,5 @@ def _is_ready(sent: Sent, past: Past, process: int) -> bool:
 
 
 def show(message: MessageId) -> str:
-    """A message as "sender.number"."""
+    """Format a message as "sender.number"."""
     return f"{message[0]}.{message[1]}"

@@ -23,17 +23,17 @@ class Size(NamedTuple):
 
 
 class Costs(NamedTuple):
-    """A call of the model takes as long as `steps_per_call` steps, and as much memory as `states_per_call` states."""
+    """The cost of a model call: the time of `steps_per_call` steps, and the memory of `states_per_call` states."""
 
     steps_per_call: float
     states_per_call: float
 
     def work(self, size: Size) -> float:
-        """The time of a search, counted in steps."""
+        """Return the time of a search, in steps."""
         return max(1.0, size.steps + self.steps_per_call * size.calls)
 
     def room(self, size: Size) -> float:
-        """The memory of a search, counted in states."""
+        """Return the memory of a search, in states."""
         return max(1.0, size.states + self.states_per_call * size.calls)
 
 
@@ -50,7 +50,7 @@ class Estimate(NamedTuple):
 
 
 def extrapolated(counts: Sequence[float], sends: int) -> float:
-    """The count for `sends` sends, where `counts` has those for 1, 2, ... sends.
+    """Extrapolate the count for `sends` sends from the `counts` for 1, 2, ... sends.
 
     If counts grow like a^k k^b, the ratio of count k to count k - 1 is nearly linear in 1 / k. So the line through the
     last two ratios gives the later ones. The first ratios fall faster than that, and have rules of their own.
@@ -69,10 +69,10 @@ def extrapolated(counts: Sequence[float], sends: int) -> float:
 
 
 def size_for(sizes: Sequence[Size], sends: int) -> Size:
-    """The size of the search with `sends` sends, where `sizes` has those with 1, 2, ... sends."""
+    """Extrapolate the size of the search with `sends` sends from the `sizes` for 1, 2, ... sends."""
     return Size(*(extrapolated(counts, sends) for counts in zip(*sizes, strict=True)))
 
 
 def error_for(known_sends: int, sends: int) -> float:
-    """The factor by which an estimate for `sends` sends may be off."""
+    """Return the factor by which an estimate for `sends` sends may be off."""
     return ERROR * ERROR_PER_SEND[min(known_sends, len(ERROR_PER_SEND)) - 1] ** min(sends - known_sends, 40)

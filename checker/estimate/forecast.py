@@ -1,4 +1,8 @@
-"""Watches the progress of a search, and says what it will cost once it has turned out to be long."""
+"""Estimates the time and memory of a running search once it turns out to be long.
+
+The search pauses while *small searches* solve the same problem with 1, 2, ... sends. Their sizes are extrapolated to
+the full bound, scaled by the measured speed, and rounded so that the report claims no false precision.
+"""
 
 from __future__ import annotations
 
@@ -18,45 +22,45 @@ FIRST_AFTER = 5.0
 HUGE_AFTER = 2.0
 """The same for a bound that `is_huge`."""
 AGAIN = 3
-"""The estimate is made again whenever the search has run so many times as long."""
+"""The estimate is renewed whenever the running time has grown by this factor."""
 LONG = 15.0
-"""Nothing is said about a search that is estimated at fewer seconds."""
+"""Estimates of fewer seconds are not reported."""
 PAUSE = 1.5
-"""The most seconds for the small searches of one estimate, until `SHARE` of the time so far is more."""
+"""The most seconds for the small searches of one estimate, unless `TIME_SHARE` of the time so far is more."""
 SHARE = 0.03
 """A small search is made only if it should take at most this share of the estimated time."""
 
 COSTS = {"states": Costs(35, 4), "histories": Costs(10, 1)}
-"""Fitted to searches of rst, ks and gk."""
+"""The cost model of each engine, fitted to searches of the models rst, ks and gk."""
 CHECKED_CALL = 4
-"""A call of a user's model takes so many times as long, since it is made twice and checked."""
+"""The slowdown of a call of a user's model, which is made twice and checked."""
 BUFFERS = 30 * 2**20
 """The bytes of working arrays, which do not grow with the search."""
 CYCLES_TIME, CYCLES_BYTES = 1.7, 30
-"""A search for fair cycles multiplies the time by this, and takes so many bytes a transition. Fitted to cykas."""
+"""The time factor, and the bytes per transition, of a search for fair cycles. Fitted to the model cykas."""
 
 
 def seeks_cycles(question: Question) -> bool:
-    """Whether the state engine looks for fair cycles after it has found all states."""
+    """Return whether the explicit-state engine looks for fair cycles after it has found all states."""
     may_return = not question.calls.model.direct or any(question.bounds.faults)
     return may_return and "Delivery" in question.properties and question.search.keep == "rows"
 
 
 def is_huge(bounds: Bounds) -> bool:
-    """Whether there are over 10^9 ways to choose each message's sender, its destinations and those that have it."""
+    """Return whether there are over 10^9 ways to choose each message's sender, destinations and deliveries."""
     ways: int = bounds.processes * sum(2 ** len(dests) for dests in bounds.destination_sets(1))
     return bool(ways**bounds.sends > 10**9)
 
 
 class Forecast:
-    """Takes every `Progress` of a question's searches, and passes the lines of an estimate to `say`.
+    """A progress callback for the searches of one problem; it passes the lines of each estimate to `say`.
 
     Searches that follow a scenario, walk at random or stop at a number of states get no estimate.
     """
 
     def __init__(self, question: Question, say: Callable[[str], None]) -> None:
         self.said: Estimate | None = None
-        """The estimate that was last said about the running search."""
+        """The estimate that was last reported for the running search."""
         self._question = question
         self._say = say
         self._sends = min(question.bounds.sends, question.bounds.processes * question.bounds.per_process)
@@ -67,7 +71,7 @@ class Forecast:
         self._begun = self._due = 0.0
 
     def __call__(self, progress: Progress) -> None:
-        """Note the progress, and estimate if it is time to."""
+        """Record the progress, and make an estimate if one is due."""
         if not progress.engine or not progress.states or self._question.scenario is not None:
             return
         if self._last is None or self._last.engine != progress.engine:
@@ -118,7 +122,7 @@ class Forecast:
         return Estimate(total, memory, error_for(len(sizes), self._sends), len(sizes))
 
     def _tell(self, estimate: Estimate | None, progress: Progress) -> None:
-        """Say the first estimate of a long search, and a later one if it is much different."""
+        """Report the first estimate of a long search, and a later one if it differs much."""
         if estimate is None:
             lines = [NO_ESTIMATE]
         elif _differs(estimate, self.said) if self.said else estimate.seconds >= LONG:

@@ -15,12 +15,12 @@ from .extrapolation import Size
 
 
 def size_of(progress: Progress, calls: ModelCalls) -> Size:
-    """The size of a running search."""
+    """Return the size of a running search."""
     return Size(progress.states, progress.transitions, sum(calls.marks.values()))
 
 
 def small_search(question: Question, engine: str, sends: int, seconds: float) -> Size | None:
-    """The size of the search with so many sends; None if it fails, ends early or takes more than `seconds`."""
+    """Return the size of the search with `sends` sends; None if it fails, ends early or exceeds `seconds`."""
     was_alone, second_process.alone = second_process.alone, True
     try:
         return _searched(question, engine, sends, Limits(seconds=seconds, is_nested=True))

@@ -15,7 +15,7 @@ SIZES = (("PiB", 2**50), ("TiB", 2**40), ("GiB", 2**30))
 
 
 def estimate_lines(estimate: Estimate, question: Question, engine: str, room: int) -> list[str]:
-    """The estimate, and a warning for each limit that the search may reach. It can get `room` bytes of memory."""
+    """Format the estimate, and a warning for each limit that the search may reach. `available` is in bytes."""
     seconds, memory, error, known = estimate
     source = f"extrapolated from {counted(known, 'send')}"
     if seconds > 100 * YEAR:
@@ -47,18 +47,18 @@ def _advice(question: Question, engine: str) -> str:
 
 
 def rough_time(seconds: float) -> str:
-    """A duration such as "40 seconds" or "4 minutes"."""
+    """Format a duration roughly, such as "40 seconds" or "4 minutes"."""
     name, unit = next(((name, unit) for name, unit in TIMES if seconds >= 1.5 * unit), ("second", 1))
     return counted(_rounded(seconds / unit), name)
 
 
 def rough_size(size: float) -> str:
-    """A number of bytes such as "700 MiB" or "6 GiB"."""
+    """Format a number of bytes roughly, such as "700 MiB" or "6 GiB"."""
     name, unit = next(((name, unit) for name, unit in SIZES if size >= 0.9 * unit), ("MiB", 2**20))
     return f"{_rounded(size / unit):,} {name}"
 
 
 def _rounded(number: float) -> int:
-    """One significant digit, or two if the first is a 1."""
+    """Round to one significant digit, or to two if the first is a 1."""
     digits = str(round(number))
     return max(1, int(round(number, (2 if digits[0] == "1" and number >= 10 else 1) - len(digits))))

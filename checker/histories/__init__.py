@@ -1,4 +1,8 @@
-"""The histories engine: it pairs local states with packets instead of enumerating global states (README.md)."""
+"""The histories engine: thread-modular reachability analysis using causal pasts (README.md).
+
+Instead of enumerating global states, it computes a *closure*: all local states and packets that are reachable when each
+local state receives every packet whose causal past is compatible with its own.
+"""
 
 from .applicability import why_not
 from .check import FailedCall

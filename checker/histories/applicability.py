@@ -1,4 +1,4 @@
-"""Where the histories engine applies, and how much its pasts have to remember for a property."""
+"""Decides whether the histories engine applies to a problem, which closure it needs, and how abstract pasts may be."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from .symmetry import MOST_PROCESSES
 
 
 def why_not(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> str | None:
-    """Why the histories engine does not apply; None if it does.
+    """Return why the histories engine does not apply; None if it does.
 
     The engine needs local steps: one process acts on its own state and at most one packet.
     """
@@ -28,7 +28,7 @@ def why_not(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None)
 
 
 def needs_transmissions(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> bool:
-    """Whether the question needs the closure of transmissions (`protocol`), and not that of causal pasts."""
+    """Return whether the problem needs `TransmissionClosure` rather than the closure by causal pasts."""
     skips = bounds.losses and calls.channel_rule != "unordered"
     return bool(
         not calls.model.direct or bounds.duplicates or (bounds.crashes and bounds.restarts) or skips or scenario
@@ -36,7 +36,7 @@ def needs_transmissions(calls: ModelCalls, bounds: Bounds, scenario: Scenario | 
 
 
 def why_not_symmetric(calls: ModelCalls, bounds: Bounds) -> str | None:
-    """Why symmetry cannot be used, as far as that is known before the search; else None."""
+    """Return why symmetry reduction cannot be used, as far as is known before the search; else None."""
     if bounds.processes > MOST_PROCESSES:
         return f"at most {MOST_PROCESSES} processes, since all their renamings are tried"
     if bounds.dests == "groups":
@@ -49,11 +49,11 @@ def why_not_symmetric(calls: ModelCalls, bounds: Bounds) -> str | None:
 
 
 def weights_for(calls: ModelCalls, properties: tuple[str | UserProperty, ...]) -> tuple[int, ...]:
-    """The levels of detail of pasts (`engine.past_detail`) to try for these properties, the cheapest first.
+    """Return the abstraction levels of pasts to try for these properties, the cheapest first.
 
     Light pasts keep the known messages, their destinations and the owner's deliveries. That suffices for CausalOrder,
-    NoNeedlessDelay and Integrity. Minimality, properties that read `past`, semantic order and packets of the protocol
-    need full pasts.
+    NoNeedlessDelay and Integrity. Minimality, properties that read `past`, semantic order and protocol packets need
+    full pasts.
     """
     if calls.model.semantic or not calls.model.direct or "Minimality" in properties:
         return (FULL,)

@@ -16,14 +16,14 @@ from ..engine.pasts import is_delivered
 
 @inlined
 def is_accepted(answered, model, copy):
-    """Whether the model is known to receive this copy in this model state."""
+    """Return whether a cached model call shows that this model state accepts this copy."""
     place = place_of(answered.keys, pair_key(model, copy))
     return answered.keys[place] != 0 and answered.values[place] >= 0
 
 
 @inlined
 def is_blocked(index, local, packet, channel, answered, pasts, sends, locals, packets, rules):
-    """Whether a packet ahead must be received first: any under FIFO_DELIVERY, else one that the model accepts."""
+    """Return whether a packet ahead must be received first: any under FIFO_DELIVERY, else an accepted one."""
     past, to = locals.past[local], packets.to[packet]
     event = index.events.previous[packets.event[packet]]
     while event > 0:
@@ -44,7 +44,7 @@ def is_blocked(index, local, packet, channel, answered, pasts, sends, locals, pa
 def drop_blocked(index, pairs, channel, answered, pasts, sends, locals, packets, rules):
     """Remove the pairs whose receipt the model accepts and the channel forbids; return how many pairs are left.
 
-    A pair in which the model makes the packet wait stays, because NoNeedlessDelay judges all packets in transit.
+    A pair in which the model makes the packet wait stays, because NoNeedlessDelay concerns all packets in transit.
     """
     kept = 0
     for place in range(len(pairs)):

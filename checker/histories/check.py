@@ -92,7 +92,7 @@ class Check:
         self.failure: ModelError | PropertyError | None = None
 
     def close(self, weight: int) -> bool:
-        """Compute one closure and confirm its violations; False if more detailed pasts should be tried."""
+        """Compute the closure at one abstraction level and confirm its violations; False if it is too coarse."""
         self.weight = weight
         self._close(needs_transmissions(self.calls, self.bounds, self.scenario))
         if isinstance(self.closure, Closure) and self.closure.complete and may_miss_runs(self.closure):
@@ -124,7 +124,7 @@ class Check:
             self.watch.reason = self.watch.reason or OUT_OF_MEMORY
 
     def raise_failure(self) -> None:
-        """Raise the error of the model or property again, as FailedCall if the call may not occur in a real run."""
+        """Re-raise an error of the model or a property; as `UnconfirmedCallError` if the call may be spurious."""
         if self.failure is not None and not self.is_exact:
             raise FailedCall(self.failure)
         if self.failure is not None:
@@ -133,7 +133,7 @@ class Check:
     def _close(self, by_transmissions: bool) -> None:
         self.failure = None
         judge_facts = "Minimality" in self.properties and self.weight == FULL
-        # where causal pasts suffice, a loss or a crash only takes steps away
+        # where causal pasts suffice, a loss or a crash only removes steps
         bounds = self.bounds if by_transmissions else replace(self.bounds, losses=0, crashes=0, restarts=0)
         merges = not by_transmissions and may_merge(self.calls, self.properties)
         try:
@@ -156,7 +156,7 @@ class Check:
             self.failure = error
 
     def _items(self) -> dict[int, str | UserProperty]:
-        """The property of each bit that the closure violates."""
+        """Map each bit that the closure violates to its property."""
         return {bit: item for item in self.properties for bit in self._met(self.bits[name_of(item)])}
 
     def shorten(self, most_states: int) -> bool:
@@ -175,7 +175,7 @@ class Check:
         return is_shortest
 
     def labels(self) -> tuple[tuple[LabelCount, ...] | None, tuple[str, ...]]:
-        """The label counts of the latest closure, with notes if real runs do not confirm all of them."""
+        """Return the label counts of the latest closure, with notes if real runs do not confirm all of them."""
         labels = self.calls.labels()
         if not labels or not isinstance(self.closure, Closure) or not self.closure.complete or self.is_exact:
             return labels, ()
@@ -187,7 +187,7 @@ class Check:
         return labels, (LABELS_OF_NO_RUN, *in_no_run)
 
     def local_states(self) -> int:
-        """The number of local states. A closure that leaves crashes out stands for a crashed state with each past."""
+        """Count the local states. A closure that omits crashes represents one crashed state for each past."""
         left_out = self.bounds.crashes and isinstance(self.closure, Closure)
         return self.closure.local_states + (distinct_pasts(self.closure.space) if left_out else 0)
 
@@ -195,11 +195,11 @@ class Check:
         return [1 << i for i, count in enumerate(self.closure.noted.met.tolist()) if count and bits >> i & 1]
 
     def _only_apparent_delays(self) -> bool:
-        """Whether unconfirmed needless delays prevent a verdict on Delivery."""
+        """Return whether unconfirmed needless delays prevent a verdict on Delivery."""
         return "Delivery" in self.bits and bool(self._met(NEEDLESS_DELAY)) and NEEDLESS_DELAY not in self.confirmed
 
     def result_of(self, item: str | UserProperty) -> PropertyResult:
-        """The verdict on one property."""
+        """Return the verdict on one property."""
         name = name_of(item)
         if name == "Delivery":
             return delivery(self.closure)
@@ -235,7 +235,7 @@ class Check:
         return counts
 
     def notes(self) -> tuple[str, ...]:
-        """Notes that say how the counts of the closure relate to real runs."""
+        """Return notes that say how the counts of the closure relate to real runs."""
         if not self.closure.complete:
             return ()
         if isinstance(self.closure, ProtocolClosure):

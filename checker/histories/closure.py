@@ -1,4 +1,8 @@
-"""The closure: all local states and packets that sends and compatible receipts lead to, from the initial states on."""
+"""Computes the closure: all local states and packets that sends and compatible receipts reach from the initial states.
+
+A local state and a packet are *compatible* if their causal pasts can occur in one run. A *frontier* is a process with
+the newest send that it knows of each process; the index (`tables`) groups local states by frontier.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +31,7 @@ PAIRS = 1 << 14
 """The number of (local state, packet) pairs in one batch."""
 
 FRONTIERS = 1 << 16
-"""Frontiers for which room is made at a time."""
+"""The number of frontiers for which capacity is reserved at a time."""
 
 
 class New(NamedTuple):
@@ -50,7 +54,7 @@ class Closure:
         by_symmetry: bool = False,
         assume_symmetry: bool = False,
     ) -> None:
-        """Start on an empty `space`. `weight` is a level of detail from `engine.past_detail`.
+        """Start on an empty `space`, with pasts at the abstraction level `level`.
 
         With `by_symmetry`, local states that know as many sends as the bound allows are reduced to one frontier for
         each orbit. The symmetry check makes the calls of all other members, or with `assume_symmetry` a sample.
@@ -70,13 +74,13 @@ class Closure:
         self.has_blocked = False
         """Whether the order of a channel has prevented a receipt."""
         self.holds_back_first = False
-        """Whether a packet has waited although no message to its receiver happened before it and is undelivered."""
+        """Whether a packet has waited although its receiver had delivered all its causal predecessors."""
         self.buffer = Buffer(np.zeros((ALL_COMPARED if by_symmetry else PAIRS, 2), np.int32), np.zeros(1, np.int64))
         self._filed_locals = 0
         self._filed_packets = 1
         self._filed_events = 1
         self._late = 0
-        """Of the packets filed last, how many are late: see `file_packets`."""
+        """The number of late packets among those indexed last; see `index_packets`."""
         self._enter_answers: Callable[[], None] = nothing
         space.sends.weight[0] = weight
         space.initial_row()
@@ -133,7 +137,7 @@ class Closure:
         self._late = int(file_packets(self.index, *packets, events[0], space.pasts, space.sends, space.packets))
 
     def _make_places(self) -> None:
-        """One place in the index for each local state, packet and event."""
+        """Give the index one entry for each local state, packet and event."""
         for places, objects in (
             (self.index.locals, self.space.locals),
             (self.index.packets, self.space.packets),
@@ -144,7 +148,7 @@ class Closure:
             places.size[0] = size
 
     def _send(self, new: New) -> bool:
-        """Ask the model for the sends and internal steps of new local states, and index them; False if interrupted."""
+        """Call the model for the sends and internal steps of new local states, and index them; False if stopped."""
         space = self.space
         begin, end = new.locals
         own = np.arange(begin, end, dtype=np.int32)
@@ -163,7 +167,7 @@ class Closure:
         return True
 
     def _enter_sends(self, senders: Array, others: Array, internal: Array) -> None:
-        """Build and judge the sends of the local states `senders`, and the internal steps of `others`."""
+        """Build and check the sends of the local states `senders`, and the internal steps of `others`."""
         space = self.space
         first_new = int(space.locals.size[0])
         space.enter_sends(senders)
@@ -187,9 +191,9 @@ class Closure:
         )  # fmt: skip
 
     def _pair(self, new: New) -> bool:
-        """Compute the receipts of all compatible pairs with a new member; False when stopped.
+        """Compute the receipts of all compatible pairs with a new member; return False if stopped.
 
-        While the second process calls the model for one batch, this one stores the previous batch and finds the next.
+        While the worker process calls the model for one batch, this one stores the previous batch and finds the next.
         """
         batches = self._batches(new)
         pairs = next(batches, None)
@@ -210,7 +214,7 @@ class Closure:
         return is_done and not self._must_stop()
 
     def _enter_asked(self) -> None:
-        """Build the local steps for the model's latest answers."""
+        """Build the local steps for the latest batch of model calls."""
         enter, self._enter_answers = self._enter_answers, nothing
         enter()
 
@@ -244,7 +248,7 @@ class Closure:
         space.steps.size[0] = first_step  # no pair is met twice, so the next batch may overwrite these steps
 
     def _unblocked(self, pairs: Array) -> Array:
-        """The pairs that the channels allow. Light pasts do not tell what the packets ahead carry, which FIFO needs."""
+        """Return the pairs that the channels allow. FIFO needs full pasts to know the packets ahead."""
         space, channel = self.space, self.space.system.channel
         if channel == UNORDERED or (channel == FIFO and space.sends.weight[0] != FULL):
             return pairs
@@ -263,7 +267,7 @@ class Closure:
         self.buffer = Buffer(np.zeros((PAIRS, 2), np.int32), np.zeros(1, np.int64))
 
     def _batches(self, new: New) -> Iterator[Array]:
-        """All compatible pairs with a new member, in batches that fit the buffer."""
+        """Yield all compatible pairs with a new member, in batches that fit the buffer."""
         locals_, packets = new.locals, new.packets
         space, dest_bits = self.space, self.space.rules.dest_bits
         room = np.zeros(space.processes, np.int32)
@@ -292,7 +296,7 @@ class Closure:
             yield from self._take(late_packets, 0, locals_[0])
 
     def _take(self, add_pairs: Callable[[int], int], begin: int, end: int) -> Iterator[Array]:
-        """The pairs of the objects `begin` to `end - 1`, in batches.
+        """Yield the pairs of the objects `begin` to `end - 1`, in batches.
 
         `add_pairs(i)` fills the buffer starting with object i, and returns the first object that it has not finished.
         """
@@ -308,7 +312,7 @@ class Closure:
 
     @property
     def kept(self) -> Array:
-        """For each local state, whether it is kept. States that a stopped search has not indexed count as kept."""
+        """A mask of the local states that symmetry reduction retains. Those not yet indexed count as retained."""
         kept = np.ones(int(self.space.locals.size[0]), bool)
         filed = self.index.locals.frontier[: self._filed_locals]
         kept[: self._filed_locals] = (filed != 0) & (filed != COMPARED)
@@ -316,11 +320,11 @@ class Closure:
 
     @property
     def local_states(self) -> int:
-        """How many local states are kept."""
+        """The number of retained local states."""
         return int(np.count_nonzero(self.kept))
 
     def stood_for(self) -> int | None:
-        """The number of local states without symmetry reduction; None if the model failed the symmetry check."""
+        """Return the number of local states without symmetry reduction; None if the symmetry check failed."""
         compared = self.compared.every if self.symmetry.one_in == EVERY else self.compared.sampled
         if len(np.unique(compared)) > 1:
             return None

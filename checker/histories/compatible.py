@@ -1,8 +1,8 @@
 """Kernels that decide whether two causal pasts can occur in one global state.
 
-The sends of one process that a past knows form a chain, from the newest back to the first. Two pasts *agree* on a
-process if one chain is a prefix of the other. `previous` links each event to the one before it, and `numbers` gives its
-position in the chain, from 1. Event 0 means none.
+The sends of one process in a causal past form a *chain*, from the newest back to the first. Two pasts *agree* on a
+process if one chain is a prefix of the other. `previous` links each send event to the one before it, and `numbers`
+gives its position in the chain, from 1. Event 0 means none.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -14,7 +14,7 @@ from ..engine.compiled import kernel
 
 @kernel
 def lies_in(previous, numbers, event, newest):
-    """Whether an event (0 for none) is on the chain that ends with `newest`."""
+    """Return whether an event (0 for none) is on the chain that ends with `newest`."""
     number = numbers[event]
     while numbers[newest] > number:
         newest = previous[newest]
@@ -23,7 +23,7 @@ def lies_in(previous, numbers, event, newest):
 
 @kernel
 def agree(previous, numbers, one, other):
-    """Whether one of two chains of the same process is a prefix of the other."""
+    """Return whether one of two chains of the same process is a prefix of the other."""
     if numbers[one] > numbers[other]:
         return lies_in(previous, numbers, other, one)
     return lies_in(previous, numbers, one, other)
@@ -31,7 +31,7 @@ def agree(previous, numbers, one, other):
 
 @kernel
 def sends_together(newest, sent, one, other):
-    """How many sends are known to two frontiers together, if they agree; `sent` counts those up to each event."""
+    """Count the sends that two agreeing frontiers know together; `sent` counts the sends up to each event."""
     total = 0
     for process in range(newest.shape[1]):
         total += max(sent[newest[one, process]], sent[newest[other, process]])
@@ -40,8 +40,8 @@ def sends_together(newest, sent, one, other):
 
 @kernel
 def can_coexist(owners, newest, previous, numbers, sent, one, other, most):
-    """Whether two processes with these frontiers can be in one global state in which at most `most` messages are sent:
-    they agree, and neither knows an event of the other that has not happened there."""
+    """Return whether two frontiers (see `tables`) can occur in one global state with at most `max_sends` sends: their
+    chains agree, and neither knows an event of the other's process that has not happened there."""
     first, second = owners[one], owners[other]
     if first == second or sends_together(newest, sent, one, other) > most:
         return False
@@ -58,7 +58,7 @@ def can_coexist(owners, newest, previous, numbers, sent, one, other, most):
 
 @kernel
 def is_within(previous, numbers, newest, past, other):
-    """Whether the past `other` knows every send that `past` knows."""
+    """Return whether the past `other` knows every send that `past` knows."""
     for process in range(newest.shape[1]):
         if not lies_in(previous, numbers, newest[past, process], newest[other, process]):
             return False

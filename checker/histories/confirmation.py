@@ -1,8 +1,8 @@
-"""Looks for a real run that shows a violation found in the closure.
+"""Confirms a violation in the closure by finding a real run, since the closure may over-approximate.
 
 A *candidate* is a violating step of the closure. Its *script* lists, for each process, the sends in the step's causal
-past. The state engine explores every run with exactly these sends, shortest first. If a candidate does not determine
-the length of its run, `shorten` then looks for a shorter run with other sends.
+past. The explicit-state engine explores every run with exactly these sends, shortest first. If a candidate does not
+determine the length of its run, `shorten_counterexamples` then looks for a shorter run with other sends.
 """
 
 from __future__ import annotations
@@ -101,7 +101,7 @@ def shorten(
 
 
 def _search(calls: ModelCalls, scenario: Scenario | None, bit: int, item: Item, watch: Watch) -> Witness | None:
-    """The shortest run with these sends that shows the violation. None checks the initial states."""
+    """Return the shortest violating run of the scenario, or None. Without a scenario, check the initial state."""
     bounds = calls.bounds if scenario is None else scripted_bounds(scenario, calls.bounds)
     name = name_of(item)
     bit = _bit_of(bit, item, (item,))
@@ -125,12 +125,12 @@ def search_all(calls: ModelCalls, script: Script, watch: Watch) -> None:
 
 
 def _bit_of(bit: int, item: Item, judged: tuple[Item, ...]) -> int:
-    """The bit of a property in a search of `judged` alone, where a user's properties get other bits."""
+    """Return a property's bit in a search of `checked` alone, where a user's properties get other bits."""
     return bit if isinstance(item, str) else bits_of(judged)[item.name]
 
 
 def _scenario_of(script: Script, whole: Scenario | None) -> Scenario | None:
-    """The script as a scenario, or None if it is empty. The messages of the scenario `whole` keep their conditions."""
+    """Convert a script to a scenario; None if it is empty. Messages of the scenario `whole` keep their conditions."""
     if not any(script):
         return None
     if whole is not None:

@@ -1,4 +1,7 @@
-"""The verdict on Delivery from a closure (README.md, "Delivery"): "holds" with its reason, or else "incomplete"."""
+"""Decides the liveness property Delivery from a closure, by sufficient conditions (README.md, "Delivery").
+
+The verdict is "holds" with its reason, or else "incomplete"; it is never "violated".
+"""
 
 from __future__ import annotations
 
@@ -18,11 +21,11 @@ BY_CAUSAL_PAST = "holds because a message waits only for messages in its causal 
 BY_STANDSTILL = "holds because every run ends, and none ends with a message undelivered"
 
 PARTS = 1 << 10
-"""The search for a standstill looks at the limits after this many parts."""
+"""The deadlock search checks the limits after this many nodes (see `transmission_tables`)."""
 
 
 def delivery(closure: Closure | ProtocolClosure) -> PropertyResult:
-    """Judge Delivery. A violation is left to the state engine, which finds the shortest run."""
+    """Return the verdict on Delivery. Violations are left to the explicit-state engine, which finds shortest runs."""
     if not closure.complete:
         return PropertyResult("Delivery", "incomplete")
     if closure.space.calls.bounds.losses:

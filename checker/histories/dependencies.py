@@ -1,4 +1,7 @@
-"""Merges the choices of a semantic model that differ only in their dependency (README.md, "Semantic order")."""
+"""Merges alternative steps that differ only in the event on which they depend (README.md, "Semantic order").
+
+A *semantic* model lets each step choose the earlier event that it depends on, which multiplies the local states.
+"""
 
 from __future__ import annotations
 
@@ -13,13 +16,13 @@ from ..identity import freeze
 from ..properties import UserProperty
 
 FROM_SENDS = 4
-"""Smaller bounds are fast without merging, and their counts can then be compared with those of the state engine."""
+"""Smaller bounds are fast without merging, and their counts then match those of the explicit-state engine."""
 
 MERGED = "steps that differ only in the event that they depend on are counted as one; no verdict changes by that"
 
 
 def may_merge(calls: ModelCalls, properties: tuple[str | UserProperty, ...]) -> bool:
-    """Whether merging pays and keeps the verdicts. NoNeedlessDelay, for example, must see each dependency alone."""
+    """Return whether merging pays off and preserves the verdicts. NoNeedlessDelay needs each dependency alone."""
     keeps_verdicts = all(item in ("CausalOrder", "Integrity", "Delivery") for item in properties)
     return calls.model.semantic and calls.bounds.sends >= FROM_SENDS and keeps_verdicts
 
@@ -28,11 +31,11 @@ class MergingSpace(StateSpace):
     """A state space in which one step depends on all events that lead to the same state and packets."""
 
     def answer_to_copy(self, model: int, copy: int) -> Sequence[Step]:
-        """The model's receipts, merged."""
+        """Return the model's receive steps, merged."""
         return _merged(super().answer_to_copy(model, copy))
 
     def answer_to_message(self, model: int, owner: int, number: int, choice: int) -> Sequence[Step]:
-        """The model's sends, merged."""
+        """Return the model's send steps, merged."""
         return _merged(super().answer_to_message(model, owner, number, choice))
 
 

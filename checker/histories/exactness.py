@@ -12,10 +12,10 @@ from .protocol import ProtocolClosure
 
 
 def is_exact(closure: Closure | ProtocolClosure) -> bool:
-    """Whether everything in the closure occurs in some run.
+    """Return whether everything in the closure occurs in some run.
 
-    By causal pasts this needs full pasts, one state for each past, and one copy of a message for each destination. By
-    transmissions it fails only for duplicates on ordered channels.
+    A `Closure` needs full pasts, one state for each past, and one copy of a message for each destination. A
+    `TransmissionClosure` is exact except with duplicates on ordered channels.
     """
     space = closure.space
     if isinstance(closure, ProtocolClosure):
@@ -25,12 +25,12 @@ def is_exact(closure: Closure | ProtocolClosure) -> bool:
 
 
 def may_miss_runs(closure: Closure) -> bool:
-    """Whether a FIFO channel may have blocked a packet because of a copy that belongs to another run."""
+    """Return whether a FIFO channel may have blocked a packet because of a copy that belongs to another run."""
     return closure.has_blocked and closure.space.system.channel == FIFO and not _has_single_copies(closure.space)
 
 
 def distinct_pasts(space: StateSpace) -> int:
-    """The number of causal pasts that belong to local states."""
+    """Return the number of causal pasts that belong to local states."""
     seen = np.zeros(int(space.pasts.size[0]), bool)
     seen[space.locals.past[: int(space.locals.size[0])]] = True
     return int(np.count_nonzero(seen))

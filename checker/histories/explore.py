@@ -1,4 +1,8 @@
-"""One check by histories, from bounds to result."""
+"""Runs one check with the histories engine: computes a closure, confirms its violations, and builds the result.
+
+The *closure* holds all local states and packets that compatible receipts reach. It covers every run, and is *exact* if
+everything in it also occurs in a run. Cheaper abstraction levels of causal pasts are tried first.
+"""
 
 from __future__ import annotations
 
@@ -42,14 +46,14 @@ def explore_histories(
     shorter_within: int = SHORTER,
     scenario: Scenario | None = None,
 ) -> Result:
-    """Judge the properties on the closure of local states and packets.
+    """Check the properties on the closure of local states and packets.
 
-    `weight` fixes the detail of pasts (`engine.past_detail`); by default the cheapest level that gives a verdict is
-    used. `by_symmetry` switches on process symmetry. A counterexample that is not known to be shortest is compared with
-    the runs in the first `shorter_within` global states. With `assume_symmetry`, symmetry is tested on a sample only.
+    `weight` fixes the abstraction level of pasts; by default the cheapest level that gives a verdict is used.
+    `by_symmetry` switches on symmetry reduction. A counterexample that is not known to be shortest is compared with the
+    runs in the first `shorter_within` global states. With `assume_symmetry`, symmetry is tested on a sample only.
 
     Raises UsageError if the engine or symmetry does not apply, and ModelError or PropertyError if the model or a
-    property fails. If the failing call may not occur in any real run, the error is FailedCall.
+    property fails. If the failing call may not occur in any real run, the error is `UnconfirmedCallError`.
     """
     require_local(properties, "--engine histories")
     if reason := why_not(calls, bounds, scenario):

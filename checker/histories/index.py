@@ -1,4 +1,7 @@
-"""Kernels that index local states and packets by frontier (see `tables`), and link frontiers that can coexist."""
+"""Kernels that index local states and packets by frontier, and link the frontiers that can coexist in a global state.
+
+A *frontier* is a process with the newest send that it knows of each process. `tables` describes the arrays.
+"""
 
 # mypy: disable-error-code="no-untyped-def"
 
@@ -16,7 +19,7 @@ from .tables import COMPARED, COMPLETE
 
 @kernel
 def add_cell(cells, heads, place, item):
-    """Put an item in front of the list whose head is `heads[place]`."""
+    """Prepend an item to the linked list whose head is `heads[place]`."""
     new = cells.size[0]
     cells.item[new] = item
     cells.rest[new] = heads[place]
@@ -26,7 +29,7 @@ def add_cell(cells, heads, place, item):
 
 @kernel
 def find_frontier(frontiers, owner, newest):
-    """The frontier of an owner that knows these newest events, or 0, and its hash."""
+    """Return the number of the frontier with this owner and these newest events (0 if absent), and its hash."""
     hash = mix(np.uint64(9), owner)
     for event in newest:
         hash = mix(hash, event)
@@ -46,7 +49,7 @@ def find_frontier(frontiers, owner, newest):
 
 @kernel
 def add_frontier(frontiers, owner, newest, sent, hash):
-    """A new frontier; `sent` counts the sends up to each event."""
+    """Add a frontier and return its number; `sent` counts the sends up to each event."""
     new = frontiers.size[0]
     frontiers.owner[new] = owner
     frontiers.total[new] = 0
@@ -67,7 +70,7 @@ def add_frontier(frontiers, owner, newest, sent, hash):
 
 @kernel
 def add_if_coexisting(index, numbers, sent, new, other, most):
-    """Note that two frontiers can coexist, if they can."""
+    """Link two frontiers with each other if they can coexist."""
     frontiers = index.frontiers
     if can_coexist(frontiers.owner, frontiers.newest, index.events.previous, numbers, sent, new, other, most):
         add_cell(index.cells, frontiers.coexisting, new, other)
@@ -91,7 +94,7 @@ def add_coexisting(index, numbers, sent, new, cell, process, number, most):
 
 @kernel
 def add_knowing(index, numbers, sent, new, event, most):
-    """Note which of the frontiers that know an event can coexist with a new one."""
+    """Link `new` with the frontiers that know `event` and can coexist with it."""
     cell = index.events.told[event]
     while cell > 0:
         add_if_coexisting(index, numbers, sent, new, index.cells.item[cell], most)
@@ -132,7 +135,7 @@ def find_coexisting(index, numbers, sent, new, origin, received, sender, most):
 
 @kernel
 def sends_known(numbers, newest):
-    """The number of known sends, given the newest known send of each process."""
+    """Return the number of known sends, given the newest known send of each process."""
     total = 0
     for event in newest:
         total += numbers[event]
@@ -141,9 +144,9 @@ def sends_known(numbers, newest):
 
 @kernel
 def frontier_with(frontiers, owner, newest, event):
-    """The frontier `newest` with the owner's entry replaced by `event`; 0 if it is not in the index.
+    """Return the frontier `newest` with the owner's entry replaced by `event`; 0 if it is not in the index.
 
-    The row after the last frontier is used as scratch space and must exist.
+    The entry after the last frontier serves as scratch space and must exist.
     """
     changed = frontiers.newest[frontiers.size[0]]
     for process in range(len(newest)):
@@ -155,15 +158,15 @@ def frontier_with(frontiers, owner, newest, event):
 
 @kernel
 def frontier_after(frontiers, pasts, sends, event):
-    """The frontier of the sender just after a send."""
+    """Return the frontier of the sender just after a send."""
     return frontier_with(frontiers, sends.sender[event], pasts.newest[sends.past[event]], sends.known_as[event])
 
 
 @kernel
 def file_locals(index, begin, end, most_frontiers, pasts, sends, locals, symmetry):
-    """Index the local states `begin` to `end - 1` by frontier, except those that symmetry leaves out.
+    """Index the local states `begin` to `end - 1` by frontier, except those that symmetry reduction drops.
 
-    Stops early if cells may run out or there are `most_frontiers` frontiers. Returns the first unprocessed local state.
+    Stops early if cells may run out or there are `max_frontiers` frontiers. Returns the first unprocessed local state.
     """
     frontiers, cells, places = index.frontiers, index.cells, index.locals
     for local in range(begin, end):

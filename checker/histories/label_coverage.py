@@ -1,7 +1,8 @@
-"""Finds out which labelled steps occur in real runs, since the closure may make calls that no run makes.
+"""Finds out which labelled statements of a model execute in real runs, since the closure may make spurious calls.
 
-A call leaves a *mark* when a labelled statement runs, changes a variable or waits. Random runs confirm marks first. For
-each remaining mark, a call that left it is taken, and every run with the sends in its past is explored.
+A call leaves a coverage *mark* when a labelled statement runs, changes a variable or waits. Random runs confirm marks
+first. For each remaining mark, this module picks a call that left it, and explores every run with the sends in its
+past.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ ALIKE = 3
 
 
 def confirmed_labels(closure: Closure, watch: Watch) -> tuple[tuple[LabelCount, ...], list[str]]:
-    """The label counts of the closure without unconfirmed marks, and the labels that had such marks."""
+    """Return the closure's label counts without unconfirmed marks, and the labels that had such marks."""
     calls = closure.space.calls
     left = dict(calls.marks)
     met = marks_in(left)
@@ -54,19 +55,19 @@ def confirmed_labels(closure: Closure, watch: Watch) -> tuple[tuple[LabelCount, 
 
 
 def marks_in(left: Iterable[bytes]) -> set[int]:
-    """The places of all marks that calls left."""
+    """Return the indices of all marks that are set in these coverage records."""
     return {place for marks in left for place, mark in enumerate(marks) if mark}
 
 
 def take_random_run(calls: ModelCalls, choose: Random) -> None:
-    """One run, each step drawn from those that are possible."""
+    """Execute one run, drawing each step uniformly from the enabled ones."""
     run = Run(calls, calls.bounds)
     while events := run.enabled():
         run.take(choose.choice(events))
 
 
 def _scripts(closure: Closure, met: set[int]) -> Iterator[Script]:
-    """Sets of sends whose runs may confirm marks that are still unconfirmed."""
+    """Yield sets of sends whose runs may confirm marks that are still unconfirmed."""
     calls = closure.space.calls
     tried: set[Script] = set()
 

@@ -1,11 +1,12 @@
-"""Kernels that list each compatible (local state, packet) pair once. The cost follows the number of pairs.
+"""Kernels that list each compatible (local state, packet) pair once, in time proportional to the number of pairs.
 
 If the receiver already knows of the message, the packet is found through its send event. Usually that packet was
 indexed no later than the local state. With light pasts, or several states for one past, it may be indexed later (a
-*late* packet).
+*late* packet). If the receiver does not know of the message, its frontier (see `tables`) must be able to coexist with
+the sender's frontier just before the send.
 
-If the receiver does not know of the message, its frontier must be able to coexist with the sender's frontier just
-before the send.
+On FIFO channels, `drop_blocked` then removes pairs with a packet *ahead*: an earlier, undelivered one of the same
+channel. The packet's past lists the sends, and the receiver's past the deliveries, so this needs no global state.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -57,7 +58,7 @@ def add_known(index, buffer, local, pasts, sends, locals, packets, dest_bits, pe
 
 @kernel
 def add_late(index, buffer, local, first, pasts, sends, locals, packets):
-    """Like `add_known`, but only for late packets with numbers from `first` on."""
+    """Like `pair_with_known`, but only for late packets with numbers from `first` on."""
     past = locals.past[local]
     owner = pasts.owner[past]
     events = index.events
@@ -74,7 +75,7 @@ def add_late(index, buffer, local, first, pasts, sends, locals, packets):
 
 @kernel
 def add_unknown(index, buffer, local, owner, sends, packets, symmetry, room):
-    """Pair a local state with the packets of messages that it does not know of, sent from coexisting frontiers."""
+    """Pair a local state with packets from coexisting frontiers whose messages it does not know of."""
     frontier = index.locals.frontier[local]
     cell = index.frontiers.coexisting[frontier]
     while cell > 0:
@@ -109,7 +110,7 @@ def pair_locals(index, buffer, begin, end, pasts, sends, locals, packets, dest_b
 
 @kernel
 def pair_late(index, buffer, begin, end, first, pasts, sends, locals, packets):
-    """Pair the local states begin to end - 1 with the packets from `first` on of messages that they know. Returns as
+    """Pair the local states `begin` to `end - 1` with the late packets from `first` on. Return the same as
     `pair_locals`."""
     for local in range(begin, end):
         if index.locals.frontier[local] == 0:

@@ -1,8 +1,8 @@
-"""The closure of transmissions: for models that buffer messages or send packets of their own, and for faults.
+"""The closure by transmissions, for models that buffer messages or send protocol packets, and for faults.
 
-The state engine computes and judges the local steps. This module also tracks which transmissions each process knows of,
-so that it pairs only states and packets that meet in a real run (README.md, "Packets of the protocol").
-`protocol_tables` defines *part* and *parcel*.
+The explicit-state engine computes and checks the local steps. This module also tracks which transmitting steps each
+process knows of, so that it pairs only states and packets that meet in a real run (README.md, "Packets of the
+protocol"). A *node* (`parts`) is a local state with that knowledge; a *parcel* is a packet with its transmission.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ from .tables import Buffer
 from .violations import new_noted, note_initial
 
 PAIRS = 1 << 14
-"""The number of (part, parcel) pairs in one batch."""
+"""The number of (node, parcel) pairs in one batch."""
 
 LINKED_COST = 6
-"""A part takes as long as one global state, or so many if frontiers that know all sends must be linked (measured)."""
+"""The measured time for a node, in global states, if frontiers that know all sends are linked; else it is 1."""
 
 ENDLESS = Stopped(
     "a process may transmit the same packets again and again, so its history grows without end",
@@ -39,7 +39,7 @@ ENDLESS = Stopped(
 
 
 class ProtocolClosure:
-    """Computes the closure with full pasts, in rounds: index the new objects, let new parts act, try new pairs."""
+    """Computes the closure with full pasts, in rounds: index the new objects, let new nodes act, try new pairs."""
 
     def __init__(self, space: StateSpace, judge: UserJudge, watch: Watch) -> None:
         """Start on an empty `space`."""
@@ -55,7 +55,7 @@ class ProtocolClosure:
         self._begin(space.bounds.sends - 1)
 
     def _begin(self, most_sends: int) -> None:
-        """Start again from the initial states. Coexisting frontiers may know at most `most_sends` sends together.
+        """Start again from the initial states. Coexisting frontiers may know at most `max_sends` sends together.
 
         As long as only sends transmit, this is one less than the bound, since every unknown packet adds a send.
         """
@@ -84,7 +84,7 @@ class ProtocolClosure:
                 return
 
     def with_all_coexisting(self) -> ProtocolClosure:
-        """This closure, with links also between the frontiers that know all sends together. It calls no model."""
+        """Return this closure with links also between frontiers that know all sends together. Calls no model."""
         if self.most_sends == self.space.bounds.sends:
             return self
         self._was_linked = True
@@ -121,7 +121,7 @@ class ProtocolClosure:
             begin = file(net, begin, end, most, self.most_sends)
 
     def _send(self, begin: int, end: int) -> bool:
-        """Let the parts begin to end - 1 send, and take internal steps; False when interrupted."""
+        """Take the sends, internal steps and crashes of the nodes `begin` to `end - 1`; False if interrupted."""
         space, parts = self.space, self.net.parts
         own = np.arange(begin, end, dtype=np.int32)
         states = parts.state[begin:end]
@@ -147,7 +147,7 @@ class ProtocolClosure:
         return True
 
     def _pair(self, parts: tuple[int, int], parcels: tuple[int, int]) -> bool:
-        """Compute the receipts of all compatible pairs with a new member; False when stopped."""
+        """Compute the receipts of all compatible pairs with a new member; return False if stopped."""
         most = self.space.bounds.sends
         return self._take(
             lambda begin: int(pair_parts(self.net, self.buffer, begin, parts[1], most)), *parts
@@ -156,7 +156,7 @@ class ProtocolClosure:
         )
 
     def _take(self, add_pairs: Callable[[int], int], begin: int, end: int) -> bool:
-        """As `Closure._take`."""
+        """Like `Closure._fill_batches`, but compute the receipts of each batch; return False if stopped."""
         while begin < end:
             stopped_at = add_pairs(begin)
             if self.buffer.size[0] == 0 and stopped_at == begin:
@@ -169,7 +169,7 @@ class ProtocolClosure:
         return True
 
     def _receive(self, pairs: Array) -> bool:
-        """Compute the receipts of these (part, parcel) pairs; False when stopped."""
+        """Compute the receipts of these (node, parcel) pairs; return False if stopped."""
         space, net = self.space, self.net
         if net.most_faults:
             pairs = pairs[: drop_too_faulty(net, pairs)]
@@ -186,7 +186,7 @@ class ProtocolClosure:
         return True
 
     def _make_room(self, steps: int) -> None:
-        """Make room for the results of `steps` steps with all their alternatives."""
+        """Reserve capacity for the results of `steps` steps with all their alternatives."""
         model, net = self.space.model, self.net
         steps *= model.most_alternatives
         lost = self.space.system.losses if self.space.system.queued else 0
@@ -201,7 +201,7 @@ class ProtocolClosure:
         )
 
     def _complete(self, pairs: Array, senders: Array, others: Array) -> bool:
-        """Compute local steps of the engine, and judge them; False when interrupted."""
+        """Compute and check the local steps of these pairs and local states; return False if interrupted."""
         space = self.space
 
         def count(items: Array) -> Array:
@@ -220,28 +220,28 @@ class ProtocolClosure:
 
     @property
     def kept(self) -> Array:
-        """For each local state, whether the closure reached it."""
+        """A mask of the local states that the closure reached."""
         met: Array = self.space.locals.reached[: int(self.space.locals.size[0])] != 0
         return met
 
     @property
     def local_states(self) -> int:
-        """How many local states the closure reached."""
+        """The number of local states that the closure reached."""
         return int(np.count_nonzero(self.kept))
 
     @property
     def effort(self) -> int:
-        """About how many global states the state engine searches in the time that this closure took."""
+        """The approximate number of global states that an explicit search visits in the time of this closure."""
         return int(self.net.parts.size[0]) * (LINKED_COST if self._was_linked or self.net.has_others[0] else 1)
 
     @property
     def note(self) -> str:
-        """A note with the numbers of parts and parcels."""
+        """A note for the result, with the numbers of nodes and parcels."""
         parts, parcels = int(self.net.parts.size[0]), int(self.net.parcels.size[0]) - 1
         return f"counted separately for each history of transmissions: {parts:,} local states, {parcels:,} packets"
 
     def stood_for(self) -> None:
-        """These models have no symmetry reduction."""
+        """Return None: this closure has no symmetry reduction."""
         return None
 
 

@@ -1,7 +1,7 @@
-"""Kernels that apply the order of channels and the faults to the closure of transmissions.
+"""Kernels that apply channel order and faults to the closure by transmissions (terms: `transmission_tables`).
 
 Each fault is charged to one process: a crash or restart to its process, a duplicate or loss to the packet's receiver. A
-transmission remembers the faults of its process so far, so the faults in a past can be added up like its sends.
+transmission records the faults of its process so far, so the faults in a past can be added up like its sends.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -23,13 +23,13 @@ BORROWED = (DUPLICATE + LOSS + CRASH + RESTART) << 11
 
 @kernel
 def is_allowed(faults, most_faults):
-    """Whether each of the four counts in `faults` is at most that in `most_faults`."""
+    """Return whether each of the four counts in `faults` is at most that in `max_faults`."""
     return (most_faults - faults) & BORROWED == 0
 
 
 @kernel
 def faults_in(net, known, parcel):
-    """The faults that the knowledge `known` and the parcel (0: none) know of together."""
+    """Return the packed fault counts that the knowledge `known` and the parcel (0: none) know of together."""
     knowledge = net.knowledge
     total = knowledge.faults[known]
     for process in range(knowledge.newest.shape[1]):
@@ -41,7 +41,7 @@ def faults_in(net, known, parcel):
 
 @kernel
 def drop_too_faulty(net, pairs):
-    """Remove the (part, parcel) pairs that meet only after more faults than allowed; return how many are left."""
+    """Remove the (node, parcel) pairs that meet only after more faults than allowed; return how many are left."""
     kept = 0
     for place in range(len(pairs)):
         part, parcel = pairs[place, 0], pairs[place, 1]
@@ -55,14 +55,14 @@ def drop_too_faulty(net, pairs):
 
 @inlined
 def receipt_of(net, part, parcel, known_steps):
-    """The first local step in which a part receives a parcel; negative if it waits or the two have not met."""
+    """Return the first local step in which a node receives a parcel; negative if it waits or is not computed."""
     place = place_of(known_steps.keys, pair_key(net.parts.state[part], net.parcels.packet[parcel]))
     return known_steps.values[place] if known_steps.keys[place] != 0 else np.int32(WAITS)
 
 
 @kernel
 def newest_unreceived(net, known, event, end):
-    """The newest parcel on its way to the owner of `known` from a transmission or an earlier one of the same process.
+    """Return the newest parcel in transit to the owner of `known` from `event` or its process's earlier ones.
 
     Only parcels with numbers below `end` count; on one channel, older parcels have lower numbers. 0 if there is none.
     """
@@ -81,7 +81,7 @@ def newest_unreceived(net, known, event, end):
 
 @kernel
 def known_after_fault(net, known, fault, lost):
-    """The knowledge with one fault more; `lost` is the parcel that is lost in it, or 0."""
+    """Return the knowledge with one more fault; `lost` is the parcel that the fault loses, or 0."""
     new = copy_knowledge(net.knowledge, known)
     net.knowledge.faults[new] += fault
     if lost > 0:
@@ -91,9 +91,9 @@ def known_after_fault(net, known, fault, lost):
 
 @kernel
 def known_at_front(net, part, parcel, known_steps):
-    """A part's knowledge after the loss of all parcels that a FIFO channel would hand over before `parcel`.
+    """Return a node's knowledge after the loss of all parcels that a FIFO channel would hand over before `parcel`.
 
-    Returns -1 if the bound does not allow these losses. A duplicate has no fixed place, so nothing precedes it.
+    Returns -1 if the bound does not allow these losses. A duplicate has no fixed position, so nothing precedes it.
     """
     known = np.int64(net.parts.knowledge[part])
     if has_received(net.received, net.knowledge.received[known], parcel):
@@ -110,7 +110,7 @@ def known_at_front(net, part, parcel, known_steps):
 
 @kernel
 def take_receipts(net, pairs, noted, known_steps, steps, local_packets, locals, packets):
-    """Take the receipts of (part, parcel) pairs, as far as the channels allow them."""
+    """Take the receive steps of those (node, parcel) pairs that the channels allow."""
     for index in range(len(pairs)):
         part, parcel = pairs[index, 0], pairs[index, 1]
         step = receipt_of(net, part, parcel, known_steps)
@@ -123,7 +123,7 @@ def take_receipts(net, pairs, noted, known_steps, steps, local_packets, locals, 
 
 @kernel
 def take_crashes(net, wanted, noted, steps, local_packets, locals, packets):
-    """Let the parts `wanted` crash, or restart if they are down, as far as the bound allows."""
+    """Let the nodes `wanted` crash, or restart if they have crashed, as far as the bound allows."""
     for part in wanted:
         state, known = net.parts.state[part], net.parts.knowledge[part]
         fault = RESTART if locals.model[state] == DOWN else CRASH

@@ -1,7 +1,8 @@
-"""Kernels that index parts and parcels by frontier, and list each compatible pair once.
+"""Kernels that index nodes and parcels by frontier, and list each compatible pair once.
 
-A parcel is indexed no later than any part that knows of its transmission. So a new parcel needs pairing only with older
-parts that do not know of it.
+A *node* is a local state with its knowledge, and a *parcel* a packet with its transmission (`transmission_tables`). A
+parcel is indexed no later than any node that knows of its transmission. So a new parcel needs pairing only with older
+nodes that do not know of it.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -19,7 +20,7 @@ from .protocol_tables import DUPLICATE
 
 @kernel
 def frontier_after(net, event):
-    """The frontier of a process just after a transmission."""
+    """Return the frontier of a process just after a transmission."""
     events = net.events
     newest = net.knowledge.newest[events.before[event]]
     return frontier_with(net.frontiers, events.sender[event], newest, event)
@@ -27,7 +28,7 @@ def frontier_after(net, event):
 
 @kernel
 def frontier_of(net, known, origin, received, most_sends):
-    """The frontier of the knowledge `known`, added to the index if it is new; -1 if cells may run out."""
+    """Return the frontier of the knowledge `known`, indexing it if it is new; -1 if cells may run out."""
     frontiers, events = net.frontiers, net.events
     owner, newest = net.knowledge.owner[known], net.knowledge.newest[known]
     frontier, hash = find_frontier(frontiers, owner, newest)
@@ -49,8 +50,8 @@ def frontier_of(net, known, origin, received, most_sends):
 def file_transmissions(net, begin, end, most_frontiers, most_sends):
     """Index the frontiers just before the transmissions `begin` to `end - 1`.
 
-    Stops early if cells may run out or there are `most_frontiers` frontiers. Returns the first unprocessed
-    transmission. Coexisting frontiers know at most `most_sends` sends together.
+    Stops early if cells may run out or there are `max_frontiers` frontiers. Returns the first unprocessed transmission.
+    Coexisting frontiers know at most `max_sends` sends together.
     """
     events = net.events
     for event in range(begin, end):
@@ -65,7 +66,7 @@ def file_transmissions(net, begin, end, most_frontiers, most_sends):
 
 @kernel
 def file_parts(net, begin, end, most_frontiers, most_sends):
-    """File the parts begin to end - 1 under their frontiers. Returns as `file_transmissions`."""
+    """Index the nodes `begin` to `end - 1` by frontier. Stop and return as `index_transmissions` does."""
     parts = net.parts
     for part in range(begin, end):
         if net.frontiers.size[0] >= most_frontiers:
@@ -81,7 +82,7 @@ def file_parts(net, begin, end, most_frontiers, most_sends):
 
 @kernel
 def file_parcels(net, begin, end):
-    """File the parcels begin to end - 1 under the frontiers before their transmissions."""
+    """Index the parcels `begin` to `end - 1` by the frontiers before their transmissions."""
     parcels = net.parcels
     for parcel in range(begin, end):
         frontier = net.events.frontier[parcels.transmission[parcel]]
@@ -92,7 +93,7 @@ def file_parcels(net, begin, end):
 
 @kernel
 def leaves_room(net, frontier, event, most_sends):
-    """Whether the bound on sends allows a frontier together with a transmission that it does not know of."""
+    """Return whether a frontier plus a transmission that it does not know of stays within the bound on sends."""
     if net.events.is_send[event] == 0:
         return True
     frontiers = net.frontiers
@@ -102,9 +103,9 @@ def leaves_room(net, frontier, event, most_sends):
 
 @kernel
 def add_known(net, buffer, part):
-    """Pair a part with the parcels to its process that it knows of and has not received.
+    """Pair a node with the parcels to its process that it knows of and has not received.
 
-    Where duplicates are allowed, the received ones are offered again.
+    If duplicates are allowed, offer the received ones again.
     """
     knowledge, parcels = net.knowledge, net.parcels
     known = net.parts.knowledge[part]
@@ -124,9 +125,9 @@ def add_known(net, buffer, part):
 
 @kernel
 def pair_parts(net, buffer, begin, end, most_sends):
-    """Pair the parts `begin` to `end - 1` with all indexed parcels.
+    """Pair the nodes `begin` to `end - 1` with all indexed parcels.
 
-    Returns the first part whose pairs did not fit into the buffer, or `end`.
+    Returns the first node whose pairs did not fit into the buffer, or `end`.
     """
     for part in range(begin, end):
         size = buffer.size[0]
@@ -149,7 +150,7 @@ def pair_parts(net, buffer, begin, end, most_sends):
 
 @kernel
 def pair_parcels(net, buffer, begin, end, before, most_sends):
-    """Pair the parcels begin to end - 1 with the parts filed before part `before`. Returns as `pair_parts`."""
+    """Pair the parcels `begin` to `end - 1` with the nodes below `before`. Return as `pair_nodes` does."""
     frontiers = net.frontiers
     for parcel in range(begin, end):
         size = buffer.size[0]

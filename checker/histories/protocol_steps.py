@@ -1,4 +1,7 @@
-"""Kernels that apply local steps to parts: they update the process's knowledge and create parts and parcels."""
+"""Kernels that apply local steps in the closure by transmissions: they update knowledge, and create nodes and parcels.
+
+A *node* is a local state with its knowledge, and a *parcel* a packet with its transmission (`transmission_tables`).
+"""
 
 # mypy: disable-error-code="no-untyped-def"
 
@@ -18,7 +21,7 @@ from .violations import note_violation
 
 @kernel
 def copy_knowledge(knowledge, known):
-    """Write a copy at index `size`, to be changed and interned."""
+    """Write a copy of the entry `known` at index `size`, to be changed and interned."""
     new = knowledge.size[0]
     knowledge.owner[new] = knowledge.owner[known]
     knowledge.received[new] = knowledge.received[known]
@@ -30,7 +33,7 @@ def copy_knowledge(knowledge, known):
 
 @kernel
 def intern_knowledge(knowledge):
-    """The number of what was written at index `size`; it becomes a new entry only if there is no equal one."""
+    """Intern the knowledge that was written at index `size`, and return its number."""
     new = knowledge.size[0]
     hash = mix(mix(mix(np.uint64(31), knowledge.owner[new]), knowledge.received[new]), knowledge.faults[new])
     for process in range(knowledge.newest.shape[1]):
@@ -54,7 +57,7 @@ def intern_knowledge(knowledge):
 
 @kernel
 def with_received(received, items, parcel):
-    """The descending list `items` with `parcel` inserted."""
+    """Return the descending list `items` with `parcel` inserted."""
     rest = items
     while rest > 0 and received.event[rest] > parcel:
         rest = received.rest[rest]
@@ -74,7 +77,7 @@ def with_received(received, items, parcel):
 
 @kernel
 def has_received(received, items, parcel):
-    """Whether a parcel is in a list, which descends."""
+    """Return whether a parcel is in the descending list `items`."""
     while items > 0 and received.event[items] > parcel:
         items = received.rest[items]
     return items > 0 and received.event[items] == parcel
@@ -82,7 +85,7 @@ def has_received(received, items, parcel):
 
 @inlined
 def newest_with(net, known, parcel, process):
-    """The newest transmission of a process that the knowledge `known` or the parcel (0: none) knows of."""
+    """Return the newest transmission of a process that `known` or the parcel (0: none) knows of."""
     knowledge, events = net.knowledge, net.events
     mine = knowledge.newest[known, process]
     if parcel == 0:
@@ -94,9 +97,9 @@ def newest_with(net, known, parcel, process):
 
 @kernel
 def known_after_receipt(net, known, parcel):
-    """The receiver's knowledge after a receipt: it gains the parcel and the transmissions that the sender knew of.
+    """Return the receiver's knowledge after a receipt: it gains the parcel and the sender's known transmissions.
 
-    A parcel that it has already is a duplicate.
+    A parcel that it has received before counts as a duplicate.
     """
     knowledge = net.knowledge
     new = copy_knowledge(knowledge, known)
@@ -111,7 +114,7 @@ def known_after_receipt(net, known, parcel):
 
 @kernel
 def known_after_transmission(net, known, event):
-    """The knowledge of a process just after its own transmission."""
+    """Return the knowledge of a process just after its own transmission."""
     new = copy_knowledge(net.knowledge, known)
     net.knowledge.newest[new, net.knowledge.owner[known]] = event
     return intern_knowledge(net.knowledge)
@@ -119,7 +122,7 @@ def known_after_transmission(net, known, event):
 
 @kernel
 def intern_transmission(net, known, step, is_send, origin, received, steps, local_packets, packets):
-    """The number of the transmission by local step `step` with knowledge `known`. Creates its parcels if it is new."""
+    """Return the number of the transmission by `step` with knowledge `known`; create its parcels if it is new."""
     events, parcels = net.events, net.parcels
     hash = mix(mix(np.uint64(32), known), step)
     mask = np.uint64(len(events.table) - 1)
@@ -166,8 +169,8 @@ def intern_transmission(net, known, step, is_send, origin, received, steps, loca
 
 @kernel
 def intern_part(parts, state, known, origin, received):
-    """The number of a part; `origin` is the frontier of the part whose step leads to it, `received` the transmission
-    received in that step."""
+    """Return the number of a node, adding it if it is new. `origin` is the frontier before the step that leads to it,
+    and `received` the transmission received in that step."""
     hash = mix(mix(np.uint64(33), state), known)
     mask = np.uint64(len(parts.table) - 1)
     place = hash & mask
@@ -190,7 +193,7 @@ def intern_part(parts, state, known, origin, received):
 
 @kernel
 def sends_in(net, known, parcel):
-    """The number of sends that `known` and the parcel (0: none) know of together."""
+    """Return the number of sends that `known` and the parcel (0: none) know of together."""
     total = 0
     for process in range(net.knowledge.newest.shape[1]):
         total += net.events.sent[newest_with(net, known, parcel, process)]
@@ -199,9 +202,9 @@ def sends_in(net, known, parcel):
 
 @kernel
 def take_step(net, part, known, parcel, step, is_send, noted, steps, local_packets, locals, packets):
-    """Apply a local step and its alternatives to a part and a parcel (0: none), and record any violations.
+    """Apply a local step and its alternatives to a node and a parcel (0: none), and record any violations.
 
-    `known` is the part's knowledge, with the losses, crash or restart that the step needs.
+    `known` is the node's knowledge, with the losses, crash or restart that the step needs.
     """
     origin = net.parts.frontier[part]
     if step == WAITS_NEEDLESSLY:
@@ -227,7 +230,7 @@ def take_step(net, part, known, parcel, step, is_send, noted, steps, local_packe
 
 @kernel
 def reaches_all(step, steps, local_packets, locals, packets, pasts, sends, rules):
-    """Whether a send transmits a packet to every destination, except a sender that takes its copy at once."""
+    """Return whether a send transmits to every destination, except a sender that takes its copy at once."""
     past = locals.past[steps.next[step]]
     owner = pasts.owner[past]
     event = pasts.newest[past, owner]
@@ -245,7 +248,7 @@ def reaches_all(step, steps, local_packets, locals, packets, pasts, sends, rules
 def take_sends(
     net, wanted, width, noted, send_steps, steps, local_packets, locals, packets, pasts, sends, rules, script
 ):
-    """Take the sends of the parts `wanted` that the scenario allows. The local steps must be computed already."""
+    """Take the sends of the nodes `wanted` that the scenario allows. The local steps must be computed already."""
     for part in wanted:
         state = net.parts.state[part]
         past, sent = locals.past[state], locals.sent[state]
@@ -265,7 +268,7 @@ def take_sends(
 
 @kernel
 def take_internals(net, wanted, noted, steps, local_packets, locals, packets):
-    """Take the internal steps of the parts `wanted`, and record messages that they hold back needlessly."""
+    """Take the internal steps of the nodes `wanted`, and record messages that they hold back needlessly."""
     for part in wanted:
         state = net.parts.state[part]
         if locals.flags[state] & NEEDLESS_DELAY != 0:

@@ -1,9 +1,9 @@
-"""The arrays of the closure of transmissions (`protocol`).
+"""The tables (structs of arrays) of the closure by transmissions, and its terms.
 
 - A *transmission* is a step that sends a message or transmits any packet.
 - The *knowledge* of a process is the newest transmission that it knows of each process, the packets that it has
   received, and the numbers of its own faults.
-- A *part* is a local state together with its process's knowledge.
+- A *node* (field `parts`) is a local state together with its process's knowledge.
 - A *parcel* is a packet together with the transmission that produced it.
 """
 
@@ -22,11 +22,11 @@ DUPLICATE, LOSS, CRASH, RESTART = 1, 1 << 12, 1 << 24, 1 << 36
 
 
 class Knowledge(NamedTuple):
-    """What a process knows."""
+    """The transmissions, received parcels and own faults that a process knows of."""
 
     owner: Array
     newest: Array  # (n): newest transmission of each process, 0 for none
-    received: Array  # the parcels received or known to be lost, as a list of `Net.received`
+    received: Array  # the parcels received or known to be lost, as a list in the table `received`
     faults: Array  # its crashes and restarts, and the duplicates and losses among its parcels
     hash: Array
     table: Array
@@ -34,21 +34,21 @@ class Knowledge(NamedTuple):
 
 
 class Transmissions(NamedTuple):
-    """Steps that transmit: one local step of the engine, with what was known before. Transmission 0 is "none"."""
+    """Transmitting steps: a local step with the process's knowledge before it. Transmission 0 means none."""
 
     before: Array  # the process's knowledge before it, including a packet received in the same step
     step: Array
     sender: Array
-    number: Array  # its place among those of its process, from 1
+    number: Array  # its position among those of its process, from 1
     sent: Array  # how many messages its process has sent, up to here
     is_send: Array
     previous: Array  # the previous transmission of the same process
-    origin: Array  # the frontier of a part that takes the step
+    origin: Array  # the frontier of a node that takes the step
     received: Array  # the transmission that it receives in the step, 0 for none
     frontier: Array  # the frontier of `before`
     first: Array  # its first parcel, 0 for none
-    told: Array  # cells: the frontiers that know it
-    length: Array  # of that list
+    told: Array  # linked list of the frontiers that know it
+    length: Array  # length of that list
     hash: Array
     table: Array
     size: Array
@@ -57,7 +57,7 @@ class Transmissions(NamedTuple):
 class Parts(NamedTuple):
     """Local states with their knowledge.
 
-    `origin` and `received` describe the step that first led to the part, as in `Transmissions`. `rest` links the parts
+    `origin` and `received` describe the step that first led to the node, as in `Transmissions`. `rest` links the nodes
     of one frontier.
     """
 
@@ -83,13 +83,13 @@ class Parcels(NamedTuple):
 
 
 class Net(NamedTuple):
-    """All arrays of the closure, and three flags of one element each.
+    """All tables of the closure, and three flags of one element each.
 
     - `endless`: a process repeats a transmitting step in one run, more than `most_repeats` times.
-    - `passes_on`: a send transmits no packet to one of its destinations.
+    - `passes_on`: a send transmits no packet to one of its destinations, so the message must be relayed.
     - `has_others`: a step other than a send transmits a packet.
 
-    `channel` is the rule of the channels, as in `System`. `most_faults` is the sum of all faults allowed in a run.
+    `channel` is the channel rule, as in `SystemConfig`. `most_faults` is the sum of all faults allowed in a run.
     """
 
     knowledge: Knowledge
@@ -108,7 +108,7 @@ class Net(NamedTuple):
 
 
 def new_net(system: System) -> Net:
-    """Nothing but the entries that stand for "none"."""
+    """Return tables that are empty except for the entries that stand for "none"."""
     room = 256
 
     def ints(*shape: int) -> Array:

@@ -11,7 +11,7 @@ from .violations import newest_together
 
 
 def script_of(closure: Closure | ProtocolClosure, bit: int, place: int) -> Script:
-    """The sends known to the local state and packet of candidate `place` for property bit number `bit`."""
+    """Return the sends known to the local state and packet of candidate `rank` for property bit number `bit`."""
     noted = closure.noted
     local, packet, after = (int(column[bit, place]) for column in (noted.local, noted.packet, noted.after))
     if isinstance(closure, ProtocolClosure):
@@ -20,7 +20,7 @@ def script_of(closure: Closure | ProtocolClosure, bit: int, place: int) -> Scrip
 
 
 def script_with(space: StateSpace, local: int, packet: int) -> Script:
-    """The sends that a local state and a packet (0 or less for none) of a direct model know."""
+    """Return the sends that a local state and a packet (0 or less for none) of a direct model know."""
     past = int(space.locals.past[local])
     return tuple(
         _sends_up_to(space, int(newest_together(space.pasts, space.sends, space.packets, past, packet, process)))
@@ -39,7 +39,7 @@ def _script_of_part(closure: ProtocolClosure, part: int, parcel: int) -> Script:
 
 
 def _sends_up_to(space: StateSpace, event: int) -> tuple[frozenset[int], ...]:
-    """The destinations of a send event and of its process's earlier ones, the oldest first."""
+    """Return the destinations of a send event and of its process's earlier ones, the oldest first."""
     dests = []
     while event:
         dests.append(space.sets[int(space.sends.dests[event])])

@@ -1,7 +1,8 @@
-"""Kernels that look, in a closure of transmissions, for ways in which a message stays undelivered.
+"""Kernels that search a closure by transmissions for ways in which a message stays undelivered.
 
-A *standstill* is one part for each process such that all can coexist, none has an internal step, none can receive a
-parcel that the others have transmitted, and a message is undelivered at a process that is up.
+A *node* is a local state with its knowledge, and a *parcel* a packet with its transmission (`transmission_tables`). A
+*deadlock* is one node for each process such that all can coexist, none has an internal step, none can receive a parcel
+that the others have transmitted, and a message is undelivered at a process that has not crashed.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -21,7 +22,7 @@ from .violations import own_deliveries
 
 @kernel
 def stays_held(pasts, sends, held, locals, steps):
-    """Whether a process that holds a message which is due may take a step by itself that delivers nothing."""
+    """Return whether a process that holds a deliverable message has an internal step that delivers nothing."""
     for local in range(locals.size[0]):
         past = locals.past[local]
         is_held = False
@@ -40,7 +41,7 @@ def stays_held(pasts, sends, held, locals, steps):
 
 @kernel
 def may_idle_for_ever(locals, steps, ends):
-    """Whether internal steps that transmit nothing form a cycle. `ends` has a zero for each local state."""
+    """Return whether internal steps that transmit nothing form a cycle. `ends` is zeroed scratch space."""
     left, before = len(ends), -1
     while left != before:
         before = left
@@ -56,7 +57,7 @@ def may_idle_for_ever(locals, steps, ends):
 
 @kernel
 def can_receive(net, part, event, known_steps):
-    """Whether a part can receive a parcel of this transmission, or of an earlier one of the same process."""
+    """Return whether a node can receive a parcel of this transmission or of its process's earlier ones."""
     known = net.parts.knowledge[part]
     parcel = newest_unreceived(net, known, event, net.parcels.size[0])
     is_accepted = False
@@ -70,7 +71,7 @@ def can_receive(net, part, event, known_steps):
 
 @kernel
 def mark_resting(net, known_steps, locals, resting):
-    """Mark the parts that have no internal step and can receive none of the parcels that they know of."""
+    """Mark the nodes that have no internal step and can receive none of the parcels that they know of."""
     for part in range(len(resting)):
         moves = locals.internal[net.parts.state[part]] >= 0
         for event in net.knowledge.newest[net.parts.knowledge[part]]:
@@ -80,7 +81,7 @@ def mark_resting(net, known_steps, locals, resting):
 
 @kernel
 def rests_with(net, chosen, count, part, known_steps, most_sends):
-    """Whether a part and the first `count` chosen ones can be in one global state, with no receipt between them."""
+    """Return whether a node can coexist with the first `count` chosen ones, with no receipt between them."""
     frontiers, events = net.frontiers, net.events
     frontier = net.parts.frontier[part]
     newest = frontiers.newest[frontier, frontiers.owner[frontier]]
@@ -101,7 +102,7 @@ def rests_with(net, chosen, count, part, known_steps, most_sends):
 
 @kernel
 def lowest_unchosen(net, chosen, count):
-    """The lowest process to which none of the first `count` chosen parts belongs."""
+    """Return the lowest process to which none of the first `count` chosen nodes belongs."""
     owners = process = 0
     for part in chosen[:count]:
         owners |= 1 << net.frontiers.owner[net.parts.frontier[part]]
@@ -112,9 +113,9 @@ def lowest_unchosen(net, chosen, count):
 
 @kernel
 def extends_to_standstill(net, chosen, cells, resting, known_steps, most_sends):
-    """Whether the first two chosen parts can be completed by resting parts of all other processes, by backtracking.
+    """Return whether quiescent nodes of all other processes complete the first two chosen ones, by backtracking.
 
-    The candidates come from the shorter of the two lists of coexisting frontiers. `cells` has each level's place in it.
+    The candidates come from the shorter of the two lists of coexisting frontiers. `cells` has each level's cursor.
     """
     frontiers, parts = net.frontiers, net.parts
     one, other = parts.frontier[chosen[0]], parts.frontier[chosen[1]]
@@ -140,9 +141,9 @@ def extends_to_standstill(net, chosen, cells, resting, known_steps, most_sends):
 
 @kernel
 def has_standstill(net, begin, end, chosen, cells, resting, known_steps, pasts, locals, most_sends):
-    """Whether one of the parts `begin` to `end - 1` lacks a message in a standstill.
+    """Return whether one of the nodes `begin` to `end - 1` lacks a message in a deadlock.
 
-    The second part to be chosen is one that knows of that message. `chosen` and `cells` are scratch space, one entry
+    The second node to be chosen is one that knows of that message. `chosen` and `cells` are scratch space, one entry
     for each process.
     """
     parts = net.parts

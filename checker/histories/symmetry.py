@@ -1,12 +1,16 @@
-"""Kernels for process symmetry: keep one frontier of each orbit, the frontiers that differ only by a renaming.
+"""Kernels for symmetry reduction in the histories engine, and for testing that the model treats all processes alike.
 
-Each send event gets a *code* under each renaming: a hash of its renamed content. The representative of an orbit belongs
-to process 1 and has the other processes sorted by the number of their known sends; the smallest code breaks ties. This
-makes representatives similar to each other, so they share many model calls.
+An *orbit* is a set of frontiers (see `tables`) that differ only by a permutation (`renaming`) of processes. Each send
+event gets a hash (`codes`) under each permutation. The representative of an orbit belongs to process 1 and has the
+other processes sorted by the number of their known sends; the smallest hash breaks ties. This makes representatives
+similar to each other, so they share many model calls.
 
 Only frontiers that know as many sends as the bound allows are reduced. They cannot send, and can receive only messages
-that they know of, so no other frontier needs them as partners. Some orbits are kept whole, to test whether the model
-treats processes alike (`symmetry_check.py`).
+that they know of, so no other frontier needs them as partners.
+
+Some orbits stay unreduced for the test. It has one checksum for each of three permutations that generate all others:
+the identity, a swap and a rotation. Each local step in these orbits adds a hash of the permuted call and its outcome to
+each checksum. If permuted calls have the same outcomes, the checksums are equal.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -27,13 +31,13 @@ MOST_PROCESSES = 6
 
 
 class Symmetry(NamedTuple):
-    """The tables for process symmetry.
+    """The tables for symmetry reduction.
 
-    - `names[r, k]`: the new name of process k under renaming r. The identity is first; empty without symmetry.
-    - `codes[r, e]`: the code of send event e under renaming r.
-    - `alike[e]`: a code that all renamings of e share.
+    - `names[r, k]`: the image of process k under permutation r. The identity is first; empty without symmetry.
+    - `codes[r, e]`: the hash of send event e under permutation r.
+    - `alike[e]`: a hash that all permutations of e share.
     - `most_sends`: the bound on sends.
-    - `one_in`: one orbit in this many is kept whole.
+    - `one_in`: one orbit in this many stays unreduced.
     """
 
     names: Array
@@ -44,13 +48,13 @@ class Symmetry(NamedTuple):
 
 
 def new_symmetry(processes: int, most_sends: int, one_in: int) -> Symmetry:
-    """Tables for all renamings, keeping one orbit in `one_in` whole. 0 switches symmetry off."""
+    """Return the tables for all permutations; one orbit in `one_in` stays unreduced. 0 switches symmetry off."""
     names = np.array(list(permutations(range(processes))) if one_in else [], np.int64).reshape(-1, processes)
     return Symmetry(names, np.zeros((len(names), 256), np.uint64), np.zeros(256, np.uint64), most_sends, one_in)
 
 
 def with_room(symmetry: Symmetry, events: int) -> Symmetry:
-    """The tables with room for the codes of `events` events."""
+    """Return the tables with capacity for the hashes of `events` events."""
     old = symmetry.codes
     if len(symmetry.names) == 0 or events <= old.shape[1]:
         return symmetry
@@ -63,7 +67,7 @@ def with_room(symmetry: Symmetry, events: int) -> Symmetry:
 
 @kernel
 def renamed_set(bits, renaming):
-    """A destination set with its members renamed."""
+    """Return a destination set, as bits, with its members permuted."""
     result = np.uint64(0)
     for process in range(len(renaming)):
         if (bits >> np.uint64(process)) & np.uint64(1) != np.uint64(0):
@@ -73,7 +77,7 @@ def renamed_set(bits, renaming):
 
 @kernel
 def code_of_messages(words, processes, per_process, renaming, salt):
-    """A code of a set of messages, whatever their order."""
+    """Hash a set of messages under a permutation, independently of their order."""
     total = np.uint64(0)
     for process in range(processes):
         for number in range(per_process):
@@ -85,7 +89,7 @@ def code_of_messages(words, processes, per_process, renaming, salt):
 
 @kernel
 def code_of_event(pasts, sends, dest_bits, per_process, codes, which, renaming, event):
-    """The code of an event under a renaming, from those of the events that it knows, as far as pasts remember them."""
+    """Hash an event under a permutation, from the hashes of the events that its abstracted past knows."""
     past = sends.past[event]
     code = mix(mix(np.uint64(21), renaming[sends.sender[event]]), renamed_set(dest_bits[sends.dests[event]], renaming))
     earlier = earlier_of(pasts, sends, event)
@@ -107,7 +111,7 @@ def code_of_event(pasts, sends, dest_bits, per_process, codes, which, renaming, 
 
 @kernel
 def code_events(pasts, sends, dest_bits, per_process, symmetry, begin, end):
-    """Enter the codes of the events begin to end - 1 that stand for themselves, under all renamings."""
+    """Store the hashes, under all permutations, of the representatives among the events `begin` to `end - 1`."""
     names, codes = symmetry.names, symmetry.codes
     if len(names) == 0:
         return
@@ -124,7 +128,7 @@ def code_events(pasts, sends, dest_bits, per_process, symmetry, begin, end):
 
 @kernel
 def code_of_frontier(codes, which, renaming, owner, newest):
-    """The code of a frontier under a renaming."""
+    """Hash a frontier under a permutation."""
     code = mix(np.uint64(27), renaming[owner])
     for process in range(len(newest)):
         if newest[process] > 0:
@@ -134,9 +138,9 @@ def code_of_frontier(codes, which, renaming, owner, newest):
 
 @kernel
 def rank_of_frontier(sends, renaming, owner, newest):
-    """The rank of a renamed frontier; an orbit's representative has the smallest.
+    """Return the rank of a permuted frontier; an orbit's representative has the smallest.
 
-    Ranks compare the owner's new name first, then the number of known sends of each other process, larger ones first.
+    Ranks compare the owner's image first, then the number of known sends of each other process, larger ones first.
     """
     rank = np.int64(renaming[owner])
     for name in range(len(newest)):
@@ -148,7 +152,7 @@ def rank_of_frontier(sends, renaming, owner, newest):
 
 @kernel
 def stands_for_orbit(symmetry, sends, owner, newest):
-    """Whether a frontier represents its orbit: no renaming has a smaller rank, or equal rank and a smaller code."""
+    """Return whether no permutation of a frontier has a smaller rank, or equal rank and a smaller hash."""
     codes, names = symmetry.codes, symmetry.names
     if len(names) == 0:
         return True
@@ -167,7 +171,7 @@ def stands_for_orbit(symmetry, sends, owner, newest):
 
 @kernel
 def code_alike(symmetry, owner, newest):
-    """A code of a frontier that is the same for all members of its orbit."""
+    """Return a hash of a frontier that is the same for all members of its orbit."""
     code = mix(np.uint64(31), symmetry.alike[newest[owner]])
     for process in range(len(newest)):
         code += mix(np.uint64(32), symmetry.alike[newest[process]])
@@ -176,16 +180,16 @@ def code_alike(symmetry, owner, newest):
 
 @kernel
 def is_compared(symmetry, owner, newest):
-    """Whether all members of the orbit of this frontier are kept."""
+    """Return whether this frontier's orbit stays unreduced for the symmetry test."""
     return symmetry.one_in > 0 and code_alike(symmetry, owner, newest) % np.uint64(symmetry.one_in) == np.uint64(0)
 
 
 @kernel
 def is_left_out(symmetry, frontiers, frontier, other, event, sends, room):
-    """Whether symmetry drops the result when `frontier` receives `event`, sent from the frontier `other`.
+    """Return whether symmetry reduction drops the result when `frontier` receives `event`, sent from `other`.
 
-    It does if the new frontier knows all sends, is no representative and is not needed for the symmetry check. `room`
-    is scratch space with one entry for each process.
+    It does if the new frontier knows all sends, is no representative and is not needed for the symmetry test. `scratch`
+    has one entry for each process.
     """
     if len(symmetry.names) == 0:
         return False
@@ -206,7 +210,7 @@ def is_left_out(symmetry, frontiers, frontier, other, event, sends, room):
 
 @kernel
 def size_of_orbit(symmetry, owner, newest):
-    """How many frontiers there are that differ from this one in names only, itself included."""
+    """Return the number of frontiers in this frontier's orbit, itself included."""
     names, codes = symmetry.names, symmetry.codes
     same = 0
     own = code_of_frontier(codes, 0, names[0], owner, newest)
@@ -217,10 +221,10 @@ def size_of_orbit(symmetry, owner, newest):
 
 @kernel
 def number_stood_for(symmetry, frontiers, places, pasts, locals, end, counts):
-    """How many local states the first `end` represent, all renamings included.
+    """Return how many local states the first `end` ones represent, all permutations included.
 
-    Also writes one checksum for each renaming into `counts`. The checksums are equal if the unreduced frontiers, with
-    their numbers of local states and their verdicts, are closed under renaming.
+    Also writes one checksum for each permutation into `counts`. The checksums are equal if the unreduced frontiers,
+    with their numbers of local states and their verdicts, are closed under permutation.
     """
     names, codes = symmetry.names, symmetry.codes
     total = 0

@@ -34,11 +34,11 @@ ALL_COMPARED = 4000
 """Every orbit is checked as long as the closure has at most this many pairs."""
 
 SAMPLED = 8
-"""After that, one orbit in SAMPLED * n! is checked, which adds about an eighth to the work."""
+"""After that, one orbit in `SAMPLING_FACTOR` * n! is checked, which adds about an eighth to the work."""
 
 
 class Compared(NamedTuple):
-    """The checksums for the renamings `which`: `every` over all orbits, `sampled` over one orbit in `one_in`.
+    """The checksums for the permutations `which`: `every` over all orbits, `sampled` over one orbit in `one_in`.
 
     `codes` and `newest` are scratch space.
     """
@@ -52,7 +52,7 @@ class Compared(NamedTuple):
 
 
 def new_compared(symmetry: Symmetry, processes: int) -> Compared:
-    """Checksums that are all zero."""
+    """Return checksums that are all zero."""
     own = list(range(processes))
     chosen = [own, [*own[1::-1], *own[2:]], [*own[1:], 0]] if len(symmetry.names) else []
     which = np.array([symmetry.names.tolist().index(names) for names in chosen], np.int64)
@@ -62,7 +62,7 @@ def new_compared(symmetry: Symmetry, processes: int) -> Compared:
 
 @kernel
 def code_local(compared, symmetry, pasts, per_process, past):
-    """Write down the codes of a local state with this past: its frontier, and what is delivered there."""
+    """Write into `checksums.codes` the hashes of a local state's frontier and deliveries."""
     processes = len(compared.newest)
     for place in range(len(compared.which)):
         which = compared.which[place]
@@ -74,7 +74,7 @@ def code_local(compared, symmetry, pasts, per_process, past):
 
 @kernel
 def outcome_of(step, steps):
-    """A hash of a call's outcome: whether the packet waits, or which properties the alternatives violate."""
+    """Hash a call's outcome: whether the packet waits, or which properties the alternatives violate."""
     if step < 0:
         return mix(np.uint64(42), np.uint64(-step))
     total = np.uint64(0)
@@ -86,7 +86,7 @@ def outcome_of(step, steps):
 
 @kernel
 def add(compared, place, code, is_sampled):
-    """Add to the sums of a renaming."""
+    """Add a hash to the checksums of one permutation."""
     compared.every[place] += code
     if is_sampled:
         compared.sampled[place] += code
@@ -143,7 +143,7 @@ def compare_sends(compared, symmetry, wanted, choices, send_steps, dest_bits, pa
 
 @kernel
 def drop_compared(places, symmetry, pasts, locals):
-    """Drop the local states that were kept only for the symmetry check and are outside the new sample."""
+    """Drop the local states that exist only for the symmetry test and are outside the new sample."""
     for local in range(places.size[0]):
         past = locals.past[local]
         if places.frontier[local] == COMPARED and not is_compared(symmetry, pasts.owner[past], pasts.newest[past]):

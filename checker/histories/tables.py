@@ -1,11 +1,10 @@
-"""The arrays of the histories engine: an index of local states and packets by frontier.
+"""The tables (structs of arrays) of the histories engine: an index of local states and packets by frontier.
 
 A *frontier* is a process (the owner) with the newest send that it knows of each process. Frontiers alone decide whether
 two local states can coexist. A local state that knows as many sends as the bound allows can receive only messages that
 it knows of, so its frontier is not indexed.
 
-Lists are linked: there is a head, and each item names the next. 0 ends a list, so lists store a local state as its
-number + 1.
+Lists are linked: each item points to the next (`rest`). 0 ends a list, so lists store a local state as its number + 1.
 """
 
 from __future__ import annotations
@@ -17,25 +16,25 @@ import numpy as np
 from ..engine.arrays import Array, new_table
 
 Script = tuple[tuple[frozenset[int], ...], ...]
-"""For each process the destinations of its messages, in the order of their sends."""
+"""For each process, the destinations of its messages in the order of their sends."""
 
 COMPLETE = -1
-"""Stored in place of the frontier for a local state that knows as many sends as the bound allows."""
+"""Stored instead of the frontier for a local state that knows as many sends as the bound allows."""
 
 COMPARED = -2
-"""Like COMPLETE, for a local state that is kept only for the symmetry check (`symmetry_check.py`)."""
+"""Like `SATURATED`, for a local state that is retained only for the symmetry test (see `symmetry`)."""
 
 
 class Frontiers(NamedTuple):
-    """Frontiers that leave room for a send. Entry 0 is "none"; entries 1 to n are those of the initial states."""
+    """Frontiers that allow another send. Entry 0 means none; entries 1 to n are those of the initial states."""
 
     owner: Array
     newest: Array  # (n): as in `Pasts`
-    total: Array  # messages that it knows
+    total: Array  # number of messages that it knows
     locals: Array  # its local states
     sent: Array  # (n): the packets to each process that were sent by local states with this frontier
-    coexisting: Array  # cells: the frontiers of other processes that can coexist
-    length: Array  # of that list
+    coexisting: Array  # linked list of the frontiers of other processes that can coexist
+    length: Array  # length of that list
     hash: Array
     table: Array
     size: Array
@@ -52,9 +51,9 @@ class Cells(NamedTuple):
 class LocalPlaces(NamedTuple):
     """The index entry of each local state.
 
-    `frontier` is its frontier, COMPLETE, COMPARED, or 0 if symmetry drops it. `origin` is the frontier before the step
-    that first led to it, and `received` the event received in that step (0: none). `rest` links the local states of one
-    frontier.
+    `frontier` is its frontier, SATURATED, CHECK_ONLY, or 0 if symmetry drops it. `origin` is the frontier before the
+    step that first led to it, and `received` the event received in that step (0: none). `rest` links the local states
+    of one frontier.
     """
 
     frontier: Array
@@ -65,7 +64,7 @@ class LocalPlaces(NamedTuple):
 
 
 class PacketPlaces(NamedTuple):
-    """Links from each packet to the next: of the same frontier and destination, of the same event, of `late`."""
+    """Each packet's successor in three lists: same frontier and destination, same event, and late packets."""
 
     rest_sent: Array
     rest_event: Array
@@ -98,7 +97,7 @@ class Buffer(NamedTuple):
 
 
 class Index(NamedTuple):
-    """All arrays of the index."""
+    """All tables of the index."""
 
     frontiers: Frontiers
     cells: Cells
@@ -108,7 +107,7 @@ class Index(NamedTuple):
 
 
 def new_index(processes: int) -> Index:
-    """An empty index."""
+    """Return an empty index."""
     room = 256
 
     def ints(*shape: int) -> Array:

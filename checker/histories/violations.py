@@ -1,9 +1,9 @@
 """Kernels that record the violating steps of the closure, and the step that first led to each local state.
 
-Each violation has a *cost*, and the cheapest ones are kept for each property bit. With full pasts the cost is the
-number of sends and deliveries in the causal past. That is the length of the shortest run that shows the violation,
-unless the model has internal events or a sender takes its own copy within the send. With lighter pasts the cost is the
-number of sends.
+Each violation has a *cost*, and the cheapest ones are stored for each property bit. With full pasts the cost is the
+number of sends and deliveries in the causal past. That is the length of the shortest run to the violation, unless the
+model has internal events or a sender takes its own copy within the send. With abstracted pasts the cost is the number
+of sends.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -23,27 +23,27 @@ from ..engine.pasts import is_subset
 
 BITS = 31
 KEPT = 64
-"""The number of candidates kept for each property bit."""
+"""The number of violating steps stored for each property bit."""
 
 SENT = -1
 BY_ITSELF = -2
-"""Stored in place of the packet when the candidate is a send or an internal step."""
+"""Stored instead of the packet when the violating step is a send or an internal step."""
 
 
 class Noted(NamedTuple):
-    """Per property bit: how many violating steps were met; the cheapest of them, with their cost, local state, packet
-    (or SENT, BY_ITSELF), and the local state after the step (-1: the packet is held back)."""
+    """For each property bit: the number of violating steps (`met`) and the `kept` cheapest ones, with their cost, local
+    state, packet (or SEND_STEP, INTERNAL_STEP) and resulting local state (-1: the packet waits)."""
 
     met: Array
     kept: Array
-    cost: Array  # (KEPT)
+    cost: Array  # (MAX_CANDIDATES)
     local: Array
     packet: Array
     after: Array
 
 
 def new_noted() -> Noted:
-    """An empty record of violations."""
+    """Return an empty record of violations."""
 
     def ints() -> Array:
         return np.zeros((BITS, KEPT), np.int32)
@@ -53,7 +53,7 @@ def new_noted() -> Noted:
 
 @kernel
 def ones(word):
-    """How many bits of a word are set."""
+    """Count the set bits of a word."""
     count = 0
     while word != np.uint64(0):
         word &= word - np.uint64(1)
@@ -63,7 +63,7 @@ def ones(word):
 
 @kernel
 def own_deliveries(pasts, past):
-    """How many messages are delivered at the owner of a past."""
+    """Count the messages delivered at the owner of a past."""
     count = 0
     for word in range(pasts.own.shape[1]):
         count += ones(pasts.own[past, word])
@@ -72,7 +72,7 @@ def own_deliveries(pasts, past):
 
 @kernel
 def newest_together(pasts, sends, packets, past, packet, process):
-    """The newest send of a process that a past or a packet (0 for none) knows."""
+    """Return the newest send of a process that a past or a packet (0 for none) knows."""
     mine = pasts.newest[past, process]
     if packet <= 0:
         return mine
@@ -83,7 +83,7 @@ def newest_together(pasts, sends, packets, past, packet, process):
 
 @kernel
 def events_in(pasts, sends, packets, past, packet):
-    """How many sends, and with full pasts deliveries, lie in a past and in that of a packet (0 for none)."""
+    """Count the sends, and with full pasts the deliveries, in a past and that of a packet (0 for none)."""
     owner = pasts.owner[past]
     total = 0
     for process in range(pasts.newest.shape[1]):
@@ -99,7 +99,7 @@ def events_in(pasts, sends, packets, past, packet):
 
 @kernel
 def note_violation(noted, bits, cost, local, packet, after):
-    """Note a violating step for each of its bits."""
+    """Record a violating step for each property in `bits`, if it is among the cheapest."""
     for bit in range(BITS):
         if (bits >> bit) & 1 == 0:
             continue
@@ -125,7 +125,7 @@ def note_violation(noted, bits, cost, local, packet, after):
 
 @kernel
 def note_initial(noted, locals, processes):
-    """Note what is wrong with the initial states."""
+    """Record the violations in the initial local states."""
     for local in range(processes):
         note_violation(noted, locals.flags[local], 0, local, BY_ITSELF, local)
 
@@ -170,7 +170,7 @@ def note_receives(pairs, results, first_new, places, noted, steps, pasts, sends,
 def note_sends(
     wanted, width, send_steps, first_new, places, noted, steps, pasts, sends, packets, local_packets, locals
 ):
-    """Note the sends of local states, and the packets that they transmit."""
+    """Record the send steps of local states, and mark the packets that they transmit as reached."""
     for local in wanted:
         for choice in range(width):
             step = send_steps.items[locals.sends[local] + choice]
@@ -183,7 +183,7 @@ def note_sends(
 
 @kernel
 def note_internals(wanted, first_new, places, noted, steps, pasts, sends, packets, locals):
-    """Note the internal steps of local states."""
+    """Record the internal steps of local states."""
     for local in wanted:
         note_steps(
             locals.internal[local], local, BY_ITSELF, 0, first_new, places, noted, steps, pasts, sends, packets, locals
@@ -192,7 +192,7 @@ def note_internals(wanted, first_new, places, noted, steps, pasts, sends, packet
 
 @kernel
 def holds_back_first(pairs, results, pasts, sends, packets, locals):
-    """Whether a packet waits although its receiver has delivered all its messages in the packet's causal past."""
+    """Return whether a packet waits although its receiver has delivered all its causal predecessors."""
     for index in range(len(results)):
         if results[index] < 0:
             past, before = locals.past[pairs[index, 0]], sends.past[packets.event[pairs[index, 1]]]

@@ -1,6 +1,6 @@
-"""Find violating runs by directed search, shrink them, and write them as scenarios.
+"""Finds violating runs by guided random search, shrinks them, and writes them as scenarios.
 
-- The search: `search`, `walks`, `preferences`, `mutations`, `call_cache`; `found` reports its result.
-- Shrinking: `shrinking`, `reductions`, `intents`, `smaller_bounds`; `smallest` reports its result.
-- A run as a scenario: `scenario_text`, `arrival_order`, `scenario_check`.
+- Search: `driver` (entry point and report), `search`, `walks`, `biases`, `mutations`, `call_cache`.
+- Shrinking: `shrinking`, `intents`; `minimization` also checks whether a smaller run exists.
+- A run as a scenario: `scenario_export`, `scenario_check`.
 """

@@ -22,7 +22,7 @@ class Receipt(NamedTuple):
 
 
 def orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
-    """For each process, an order of arrival that the run obeys.
+    """Return for each process an order of arrival that the run obeys.
 
     Received messages come first, in the order of receipt, then the others. Processes with fewer than two messages to
     order are left out.
@@ -44,7 +44,7 @@ def orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
 
 
 def _kept(receipts: list[Receipt], wanted: list[MessageId]) -> list[MessageId]:
-    """A subsequence of `wanted` in which each message was received only after all earlier ones had arrived."""
+    """Return a subsequence of `wanted` in which each message was received after all earlier ones had arrived."""
     had: dict[MessageId, frozenset[MessageId]] = {}
     for message, arrived in receipts:
         had[message] = had.get(message, arrived) & arrived
@@ -56,7 +56,7 @@ def _kept(receipts: list[Receipt], wanted: list[MessageId]) -> list[MessageId]:
 
 
 def _in_channels(wanted: list[MessageId], sent: list[MessageId]) -> list[MessageId]:
-    """All messages in the order of receipt, but each after the older ones of its channel, as FIFO requires."""
+    """Order all messages by receipt, but each after the older ones of its channel, as FIFO requires."""
     order: dict[MessageId, None] = {}
     for message in [*wanted, *sent] if wanted else []:
         order.update(dict.fromkeys(id for id in sent if id[0] == message[0] and id[1] <= message[1]))
@@ -69,7 +69,7 @@ def _keeps_to(receipts: list[Receipt], order: list[MessageId]) -> bool:
 
 
 def _receipts(trace: Trace) -> dict[int, list[Receipt]]:
-    """The receipts of each process, in order."""
+    """Return the receipts of each process, in order."""
     found: dict[int, list[Receipt]] = {}
     delivered: dict[int, set[MessageId]] = {}
     in_transit: dict[int, TracePacket] = {}
@@ -90,7 +90,7 @@ def _receipts(trace: Trace) -> dict[int, list[Receipt]]:
 def _waiting(
     trace: Trace, before: TraceStep | None, in_transit: dict[int, TracePacket], process: int
 ) -> set[MessageId]:
-    """The messages in transit to a process of which no copy can be received now."""
+    """Return the messages in transit to a process of which no copy can be received now."""
     waits = {waiting.packet for waiting in (before.waiting if before else ())}
     here = [packet for packet in in_transit.values() if packet.to == process]
     free: set[MessageId] = set()

@@ -1,4 +1,4 @@
-"""A long run that looks for a sender that is blocked only after many messages, as by a window that never reopens."""
+"""Runs one long test for a sender that is blocked only after many messages, as by a window that never reopens."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ..run import Run
 from ..run.explanations import explained
 
 SENDS = 300
-"""Enough to overflow a byte."""
+"""Enough sends to overflow a one-byte counter."""
 SEMANTIC_SENDS = 20
 """Under semantic order a send has an alternative for each earlier event, which makes long runs slow."""
 STEPS_PER_SEND = 8
@@ -21,8 +21,8 @@ STEPS_PER_SEND = 8
 def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str | None:
     """Return the explanation of a violation of SendProgress in a long run, or None, which proves nothing.
 
-    Process 1 sends to one destination set whenever it can. While it is refused, random progress steps are taken.
-    `tick` gets a progress text, and may raise to stop the search.
+    Process 1 sends to one destination set whenever it can. While the model refuses, other steps are taken at random.
+    `tick` receives a progress message, and may raise to stop the search.
     """
     bounds = replace(calls.bounds, sends=SEMANTIC_SENDS if calls.model.semantic else SENDS, sends_per_process=None)
     run, random = Run(ModelCalls(calls.loaded, bounds), bounds), Random(0)

@@ -1,4 +1,4 @@
-"""A cache of model calls, since many short runs repeat the same calls."""
+"""Memoises model calls for the guided random search and the shrinker, whose many short runs repeat the same calls."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ..identity import freeze
 from ..loading import LoadedModel
 
 MOST_ANSWERS = 400_000
-"""The cache is emptied when it holds this many answers."""
+"""The cache is emptied when it holds this many results."""
 
 Covered = tuple[str, bytes]
 """A method of the model, and which labelled statements ran, changed a variable or waited in one call of it."""
@@ -29,7 +29,7 @@ class RememberedCalls(ModelCalls):
         self._answers: dict[Any, tuple[Any, Covered]] = {}
 
     def _call(self, method: str, checked: Callable[..., Any], *arguments: Any) -> Any:
-        if self.program:  # it keeps its own answers
+        if self.program:  # an external program has its own cache
             return super()._call(method, checked, *arguments)
         key = method, *map(freeze, arguments)
         known = self._answers.get(key)

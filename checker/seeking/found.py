@@ -1,4 +1,4 @@
-"""The result of a directed search: one shrunk trace for each violated property."""
+"""`precede seek`: runs the guided random search, shrinks one trace for each violated property, and reports them."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class SeekResult:
 
     @property
     def verdict(self) -> str:
-        """Violated | incomplete."""
+        """The string "violated" or "incomplete"."""
         return "violated" if self.violations else "incomplete"
 
     @property
@@ -72,7 +72,7 @@ class SeekResult:
             yield show_run(self.trace, differences=True)
 
     def as_json(self) -> dict[str, Any]:
-        """The versioned JSON object of `precede seek --json`."""
+        """Return the versioned JSON object of `precede seek --json`."""
         return SEEK.document(
             model=self.loaded.name,
             readings=self.loaded.readings,
@@ -135,7 +135,7 @@ def seek(
 
 
 def _why_nothing(result: SeekResult) -> str | None:
-    """Why the runs put no property to the test; None if they tested at least one."""
+    """Return why the runs exercised no property; None if they exercised at least one."""
     sought = result.sought
     judged = Judged(sought.sends, sought.deliveries, sought.steps)
     needed = {NEEDS.get(name, "steps") for name in result.properties}
@@ -143,7 +143,7 @@ def _why_nothing(result: SeekResult) -> str | None:
 
 
 def lines(result: SeekResult) -> Iterator[str]:
-    """The result as lines of text, with the model and the bounds."""
+    """Yield the result as lines of text, with the model and the bounds."""
     from ..report import aligned, assumptions
 
     readings = " ".join(f"{id}{letter}" for id, letter in result.loaded.readings.items())

@@ -1,7 +1,7 @@
-"""Intents: events that keep their meaning when other events are removed from a run.
+"""Intents: descriptions of events that stay valid when shrinking or mutation removes other events from a run.
 
 An event identifies a message by its sequence number, and a packet by its position on a channel. Both change when an
-earlier send is removed. An intent refers to the send itself. A sequence of intents is called a script here.
+earlier send is removed. An intent refers to the send itself. A sequence of intents is called a *script*.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ class Followed(NamedTuple):
 
 
 def intents_of(calls: ModelCalls, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> Script:
-    """The events of a run as intents. Raises ImpossibleStep if an event cannot happen."""
+    """Convert the events of a run to intents. Raises ImpossibleStep if an event cannot happen."""
     run, sends, script = Run(calls, bounds), dict[MessageId, int](), list[Intent]()
     for place, event in enumerate(schedule):
         in_loop = loop is not None and place >= loop
@@ -93,7 +93,7 @@ class Follower:
         self._numbers: dict[int, int] = {}
 
     def event(self, intent: Intent) -> Event | None:
-        """The event for this intent in the current run; None if its packet is not in transit."""
+        """Return the event for this intent in the current run; None if its packet is not in transit."""
         event = intent.event
         if intent.sender is None or not isinstance(event, ReceiveEvent | FaultEvent):
             return event
@@ -121,7 +121,7 @@ class Follower:
 
 
 class _Execution:
-    """Executes a script step by step, and judges one property after each step."""
+    """Executes a script step by step, and checks one property after each step."""
 
     def __init__(self, run: Run, judge: Judge, property: str, loop: Loop | None) -> None:
         self.run = run
@@ -151,7 +151,7 @@ class _Execution:
         return self._property == "Delivery" and self._judge.is_stuck(self.run)
 
     def closes(self) -> bool:
-        """Whether the run has returned to where its loop began, and is a fair run that violates the property."""
+        """Return whether the run is back at the start of its loop, is fair, and violates the property."""
         return self._loop is not None and self.stem is not None and self._loop.starves(self.run)
 
     def _enter_loop(self, intent: Intent) -> None:

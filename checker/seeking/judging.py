@@ -1,4 +1,4 @@
-"""`Judge` under the name that programs exported by precede 0.1 import, so that they run without a warning."""
+"""A compatibility alias: programs that precede 0.1 exported import the run monitor from this module."""
 
 from ..run.judge import Judge
 

@@ -1,4 +1,7 @@
-"""Random changes to an interesting run. The next run follows the changed script, then continues at random."""
+"""Random mutations of a recorded run (a *script*, see `intents`), as in coverage-guided fuzzing.
+
+The next run follows the mutated script, then continues at random.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ MOST_CHANGES = 3
 
 
 def mutated(script: Script, bounds: Bounds, wanted: Preference, choose: Random) -> Script:
-    """The script after one to `MOST_CHANGES` random changes."""
+    """Return the script after one to `MAX_MUTATIONS` random mutations."""
     for _ in range(choose.randint(1, MOST_CHANGES)):
         if script:
             script = choose.choice(MUTATIONS)(script, bounds, wanted, choose)

@@ -1,4 +1,7 @@
-"""The biases of a random run. Each run draws its own, so that different runs favour different violations."""
+"""The biases of a random run. Each run draws its own, so that different runs favour different violations.
+
+Each constant lists the values from which one field of `Biases` is drawn.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +46,7 @@ class Preference(NamedTuple):
 
 
 def preference(bounds: Bounds, choose: Random) -> Preference:
-    """The preferences of one run."""
+    """Draw the biases of one run."""
     n = bounds.processes
     few = choose.randint(min(2, bounds.sends), bounds.sends)
     members = tuple(sorted(choose.sample(range(1, n + 1), choose.randint(2, n))))

@@ -103,7 +103,7 @@ REDUCTIONS: tuple[Reduction, ...] = (
     without_an_event_that_others_count,
     with_the_first_alternative,
 )
-"""In the order in which they are tried."""
+"""The reductions, in the order in which they are tried. Each yields smaller candidates."""
 
 
 def renumbered(bounds: Bounds, script: Script) -> Smaller:
@@ -136,7 +136,7 @@ def _addressed(event: Event) -> list[int]:
 
 
 def _renamed(script: Script, gone: int, other: int | None) -> Script:
-    """Remove process `gone` and close the gap in the numbers. If `other` is given, it takes over the steps."""
+    """Drop process `removed` and close the gap in the numbers. If `other` is given, it takes over the steps."""
     kept = [p for p in range(1, 1 + _most(script)) if p != gone]
     names = {p: p - (p > gone) for p in kept}
     if other is not None:
@@ -151,7 +151,7 @@ def _most(script: Script) -> int:
 
 
 def _remains(event: SendEvent, names: dict[int, int]) -> bool:
-    """Whether a send still has a sender and a destination. Merging never makes a message self-addressed."""
+    """Return whether a send still has a sender and a destination. Merging never makes it self-addressed."""
     return event.process in names and bool(_dests(event, names))
 
 
@@ -186,7 +186,7 @@ def _uncounted(script: Script, place: int) -> Script:
 
 
 def _chunks(items: list[int | None] | list[int]) -> Iterator[frozenset[int | None]]:
-    """Groups of consecutive items, starting at the end: halves, then quarters, and so on down to single items."""
+    """Yield groups of consecutive items, from the end: halves, then quarters, and so on down to single items."""
     size = (len(items) + 1) // 2
     while size:
         for end in range(len(items), 0, -size):

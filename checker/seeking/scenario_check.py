@@ -24,14 +24,14 @@ from .scenario_text import chosen_readings, chosen_settings
 MOST_STATES, SECONDS = 20_000, 10.0
 """Limits for the search that checks whether the model raises an error in another run of the scenario."""
 CHANGED = "precede ablate"
-"""A trace whose `source` starts with this comes from a model with a step taken out."""
+"""A trace whose `source` starts with this comes from a model with a step removed."""
 
 
 def require_shown(trace: Trace, text: str, model: str | None = None) -> None:
     """Raise UsageError unless the scenario `text` allows the run of `trace` and reproduces its violation.
 
     A trace never makes precede load code. So a user's model is replayed only if `model` names it, and a user's property
-    is not judged: only the run is checked.
+    is not evaluated: only the run is checked.
     """
     source = f"the trace was made by {printable(trace.source)[:200]}"
     if trace.program or (model is None and _names_a_file(trace.model)):
@@ -53,7 +53,7 @@ def _names_a_file(name: str) -> bool:
 
 
 def _why_not(trace: Trace, text: str, loaded: LoadedModel) -> str | None:
-    """Why the recorded run does not show the violation when it follows the script; None where it does."""
+    """Return why the recorded run does not reproduce the violation under the scenario; None if it does."""
     scenario = parse_scenario(text, "of the trace")
     bounds = scripted_bounds(scenario, trace.bounds)
     run = Run(ModelCalls(loaded, bounds), bounds, scenario)
@@ -78,7 +78,7 @@ def _why_not(trace: Trace, text: str, loaded: LoadedModel) -> str | None:
 
 
 def _judged(trace: Trace, loaded: LoadedModel) -> str | UserProperty | None:
-    """The violated property; None if there is none or if the user wrote it."""
+    """Return the violated property; None if there is none or if the user wrote it."""
     property = trace.violation.property if trace.violation else None
     if property is None or _names_a_file(property):
         return None

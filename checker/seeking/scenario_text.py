@@ -1,7 +1,11 @@
-"""A recorded run written as a scenario (`checker.scenario`).
+"""Writes a recorded run as a scenario file (`checker.scenario`), which `precede check --scenario` can explore.
 
 The scenario fixes the sends and, as far as its language can, the order of arrivals. The recorded run, up to its
 violation, is one of the runs that follow it.
+
+`arrive at D: X, Y` lets D receive Y only once X has arrived: D has delivered X, holds it, or must leave it waiting in
+transit. A lost message never arrives, and a copy of a duplicated message can still be in transit after its delivery. So
+such a line lists only messages whose order the recorded run obeys.
 """
 
 from __future__ import annotations
@@ -19,7 +23,7 @@ from .arrival_order import orders
 
 
 def scenario_of(trace: Trace, file: str = "FILE") -> str:
-    """The text of the scenario, which names the command that explores it; `file` is where the text will be.
+    """Return the scenario's text. Its header has the command that explores it, with `file` as the file name.
 
     Raises UsageError for a run without any send.
     """
@@ -34,17 +38,17 @@ def scenario_of(trace: Trace, file: str = "FILE") -> str:
 
 
 def chosen_readings(trace: Trace) -> list[str]:
-    """The readings of the model as `--reading` takes them."""
+    """Return the model's readings as values for `--reading`."""
     return [f"{id}{letter}" for id, letter in sorted(trace.readings.items())]
 
 
 def chosen_settings(trace: Trace) -> list[str]:
-    """The model's parameters as `--set` takes them. An empty list of sets is the default and is left out."""
+    """Return the model's parameters as values for `--set`, omitting empty lists, which are the default."""
     return [f"{name}={_value(value)}" for name, value in sorted(trace.settings.items()) if value != []]
 
 
 def _names(trace: Trace) -> dict[MessageId, str]:
-    """m1, m2, ... in the order of the sends."""
+    """Name the messages m1, m2, ... in the order of their sends."""
     sends = [step.id for step in trace.steps if isinstance(step.event, SendEvent) and step.id is not None]
     return {id: f"m{number}" for number, id in enumerate(sends, 1)}
 
@@ -60,7 +64,7 @@ def _header(trace: Trace, file: str) -> Iterator[str]:
 
 
 def _subject(trace: Trace) -> list[str]:
-    """The words of `precede check` that name the model or the program."""
+    """Return the arguments of `precede check` that select the model or the program."""
     if trace.program is None:
         return [trace.model]
     merging = ["--merge-states"] if trace.program.merge_states else []
@@ -68,14 +72,14 @@ def _subject(trace: Trace) -> list[str]:
 
 
 def _value(value: Value) -> str:
-    """A parameter as `--set` takes it: a number, or sets such as 1,2;2,3."""
+    """Format a parameter for `--set`: a number, or sets such as 1,2;2,3."""
     if not isinstance(value, list):
         return str(value)
     return ";".join(",".join(map(str, part["set"])) for part in value if isinstance(part, dict))
 
 
 def _options(trace: Trace) -> Iterator[str]:
-    """The options of `precede check` for everything that a scenario file cannot state."""
+    """Yield the options of `precede check` for everything that a scenario file cannot state."""
     bounds = trace.bounds
     yield from ("--channel", bounds.channel, "--self", bounds.self_addressed)
     for option, most in zip(("--duplicate", "--lose", "--crash", "--restart"), bounds.faults, strict=True):
@@ -90,7 +94,7 @@ def _options(trace: Trace) -> Iterator[str]:
 
 
 def _sends(trace: Trace, names: dict[MessageId, str]) -> Iterator[str]:
-    """One line for each send, with what its sender has delivered since its last send."""
+    """Yield one line for each send, with the messages that its sender has delivered since its last send."""
     delivered: dict[int, dict[MessageId, None]] = {}
     for step in trace.steps:
         if isinstance(step.event, SendEvent) and step.message is not None and step.id is not None:

@@ -1,8 +1,8 @@
-"""Directed search: biased random runs, and mutations of runs that did something rare.
+"""Guided random search, in the style of a fuzzer: biased random runs, and mutations of runs that did something rare.
 
-Each run is summarised by its traits: the labelled statements that it executed, the number of undelivered messages in
-its causal pasts, and the number of facts that its processes store. A run with a rare trait is kept and later mutated.
-Finding no violation proves nothing.
+Each run is summarised by its *features*: the labelled statements that it executed, the number of undelivered messages
+in its causal pasts, and the number of facts that its processes store. A run with a rare feature joins the *corpus* and
+is later mutated. Finding no violation proves nothing.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ from .preferences import preference
 from .walks import Walk
 
 GUIDED = 0.5
-"""The share of runs that are mutations of kept runs, once any are kept."""
+"""The share of runs that are mutations of corpus runs, once the corpus is not empty."""
 
 RARE = 3
-"""A run is kept if it has a trait that at most this many runs have had."""
+"""A run joins the corpus if it has a feature that at most this many runs have had."""
 
 MOST_KEPT = 256
 
 TOURNAMENT = 4
-"""The next run to mutate is the best of this many kept runs, drawn at random."""
+"""The next run to mutate is the best of this many corpus runs, drawn at random."""
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,7 @@ class Sighting:
 
 @dataclass
 class Sought:
-    """The counters of a search, and the first sighting of each violated property."""
+    """The counters of a search, and the first discovery of each violated property."""
 
     runs: int = 0
     steps: int = 0
@@ -65,7 +65,7 @@ class Sought:
 
 
 class Seeking:
-    """One search. For a given seed, the i-th run is always the same, whatever the limits."""
+    """One guided random search. For a given seed, the i-th run is always the same, whatever the limits."""
 
     def __init__(
         self, loaded: LoadedModel, bounds: Bounds, properties: tuple[str | UserProperty, ...], seed: int = 0
@@ -117,7 +117,7 @@ class Seeking:
             self._keep(walk, min(rare, key=lambda trait: (self._seen[trait], repr(trait))), choose)
 
     def _chosen(self, choose: Random) -> Script:
-        """Draw a few kept runs and return the one with the rarest trait."""
+        """Draw a few corpus runs and return the one with the rarest feature."""
         some = choose.sample(self._corpus, min(len(self._corpus), TOURNAMENT))
         script, _ = min(some, key=lambda kept: self._seen[kept[1]])
         return script
@@ -136,7 +136,7 @@ class Seeking:
 
 
 def traits(walk: Walk, calls: RememberedCalls) -> set[Hashable]:
-    """Coarse features of a run, by which the search recognises rare behaviour."""
+    """Return coarse features of a run, by which the search recognises rare behaviour."""
     did: set[Hashable] = set(calls.covered)
     for local in walk.run.locals.values():
         if not local.down:

@@ -1,7 +1,7 @@
-"""Shrinks a violating run: parts are removed as long as the rest violates the same property.
+"""Shrinks a violating run: removes parts as long as the rest violates the same property.
 
-This is delta debugging over intents. The result is locally minimal: no single reduction makes it smaller.
-`smaller_bounds` explores whether any smaller run exists.
+This is delta debugging over a *script*, the run as a sequence of intents (see `intents`). The result is locally
+minimal: no single reduction makes it smaller. `minimization` explores whether any smaller run exists.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class NoViolation(ConfigurationError):
 
 @dataclass
 class Shrinking:
-    """Shrinks runs of one model for one property, until `is_over` returns true."""
+    """Shrinks runs of one model for one property, until `should_stop` returns true."""
 
     loaded: LoadedModel
     item: str | UserProperty
@@ -44,7 +44,7 @@ class Shrinking:
         self._calls: dict[Bounds, RememberedCalls] = {}
 
     def start(self, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> Followed:
-        """The run up to its first violation. Raises NoViolation, or ImpossibleStep if an event cannot happen."""
+        """Replay a run up to its first violation. Raises NoViolation, or ImpossibleStep if an event cannot happen."""
         script = intents_of(self._calls_for(bounds), bounds, schedule, loop)
         found = self._follow(bounds, script, loop is not None)
         if found is None:
@@ -52,7 +52,7 @@ class Shrinking:
         return found
 
     def shrink(self, found: Followed) -> Followed:
-        """The smallest run that the reductions lead to, its processes numbered in the order of their first events."""
+        """Return the smallest run that the reductions reach, with processes numbered by their first events."""
         before = None
         while before != measure(found) and not self.is_over():
             before = measure(found)
@@ -98,7 +98,7 @@ class Shrinking:
 
 
 def measure(found: Followed) -> Measure:
-    """The size of a run, as a tuple with the most important component first."""
+    """Return the size of a run, as a tuple with the most important component first."""
     sends = [event for event in found.schedule if isinstance(event, SendEvent)]
     alternatives = sum(event.alternative for event in found.schedule if not isinstance(event, FaultEvent))
     dests = sum(len(event.dests) for event in sends)
@@ -106,7 +106,7 @@ def measure(found: Followed) -> Measure:
 
 
 def fitted(found: Followed, spare_sends: int = 0) -> Followed:
-    """The same run within bounds that allow no more sends and faults than it has, plus `spare_sends`."""
+    """Return the run with bounds that allow no more sends and faults than it has, plus `spare_sends`."""
     kinds = [event.kind for event in found.schedule if isinstance(event, FaultEvent)]
     sends = max(1, spare_sends + sum(isinstance(event, SendEvent) for event in found.schedule))
     bounds = replace(

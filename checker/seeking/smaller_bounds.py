@@ -17,14 +17,14 @@ from ..result import Witness
 from .intents import Followed
 
 MOST_STATES = 3_000_000
-"""Global states of one exploration, at most."""
+"""The most global states in one exploration."""
 
 
 @dataclass(frozen=True)
 class Answer:
     """Whether a smaller run violates the property.
 
-    `holds`: none does. `witness`: this one does, within `bounds`. Otherwise `why` says why the question stays open.
+    `holds`: none does. `witness`: a smaller counterexample, within `bounds`. Otherwise `why` says why it is unknown.
     """
 
     holds: bool = False
@@ -43,7 +43,7 @@ class Exhausting:
     on_progress: Callable[[Progress], None] | None = None
 
     def fewer_processes(self, found: Followed) -> Answer:
-        """Is there a violation with fewer processes and no more sends?
+        """Search for a violation with fewer processes and no more sends.
 
         Every smaller number is explored, because a broadcast among two processes is not a broadcast among three.
         """
@@ -59,12 +59,12 @@ class Exhausting:
         return known
 
     def fewer_sends(self, found: Followed) -> Answer:
-        """Is there a violation with the same processes and fewer sends?"""
+        """Search for a violation with the same processes and fewer sends."""
         sends = found.bounds.sends - 1
         return self._ask(replace(found.bounds, sends=sends)) if sends else Answer(holds=True)
 
     def fewer_steps(self, found: Followed) -> Answer:
-        """Is there a shorter run within the same bounds?"""
+        """Search for a shorter violating run within the same bounds."""
         if found.loop is not None:
             return Answer(why="precede does not look for the shortest among runs that go on for ever")
         answer = self._ask(found.bounds, engine="states")

@@ -1,4 +1,5 @@
-"""`precede trace shrink`: shrink a recorded violation, then check whether a smaller one exists."""
+"""`precede trace shrink`: shrinks a recorded violation, then explores smaller bounds to see whether it is the
+smallest."""
 
 from __future__ import annotations
 
@@ -30,14 +31,14 @@ QUESTIONS = ("processes", "sends", "steps")
 SINGLE = {"processes": "process", "sends": "send", "steps": "step", "destinations": "destination"}
 NAMES = tuple(SINGLE)
 ORDER = "the fewest processes count first, then the fewest sends, then the fewest steps"
-"""What makes a run smaller than another, in words."""
+"""The order of runs by size, in words."""
 
 
 @dataclass
 class Shrunk:
     """A violating run after shrinking.
 
-    `answers` says, for processes, sends and steps, whether a run with fewer of them violates; it is empty if smaller
+    `results` says, for processes, sends and steps, whether a run with fewer of them violates; it is empty if smaller
     bounds were not explored. `tried` counts candidate runs. `stopped` is the reason for an early end.
     """
 
@@ -51,20 +52,20 @@ class Shrunk:
 
     @property
     def is_smallest(self) -> bool:
-        """Whether no violating run with at most as many sends is smaller: fewer processes count first, then fewer
-        sends, then fewer steps. So a smallest run can have more steps than the one it was made from."""
+        """Whether no violating run with at most as many sends is smaller. Runs are ordered by processes, then sends,
+        then steps, so a smallest run can have more steps than the original one."""
         return len(self.answers) == len(QUESTIONS) and all(answer.holds for answer in self.answers.values())
 
     @property
     def verdict(self) -> str:
-        """Proved smallest | locally minimal | stopped early."""
+        """The string "proved smallest", "locally minimal" or "stopped early"."""
         if self.stopped is not None:
             return "stopped early"
         return "proved smallest" if self.is_smallest else "locally minimal"
 
     @property
     def exit_code(self) -> int:
-        """0; 3 where it was stopped early."""
+        """The exit code: 3 if shrinking was stopped early, else 0."""
         return HOLDS if self.stopped is None else INCOMPLETE
 
     def lines(self) -> Iterator[str]:
@@ -72,7 +73,7 @@ class Shrunk:
         return lines(self)
 
     def as_json(self) -> dict[str, Any]:
-        """The versioned JSON object of `precede trace shrink --json`."""
+        """Return the versioned JSON object of `precede trace shrink --json`."""
         assert self.trace.violation is not None
         return SHRUNK.document(
             model=self.trace.model,
@@ -146,7 +147,7 @@ def shrink_trace(
 
 
 def _exhausted(shrinking: Shrinking, exhausting: Exhausting, found: Followed) -> tuple[Followed, dict[str, Answer]]:
-    """Explore and shrink in turns until no smaller violation is found; return the run and the last answers."""
+    """Alternate exploring and shrinking until no smaller violation exists; return the run and the last results."""
     while True:
         answers: dict[str, Answer] = {}
         for question in QUESTIONS:
@@ -160,7 +161,7 @@ def _exhausted(shrinking: Shrinking, exhausting: Exhausting, found: Followed) ->
 
 
 def recorded(loaded: LoadedModel, found: Followed, item: str | UserProperty, source: str) -> Trace:
-    """The run as a trace, with what is wrong at its end."""
+    """Record the run as a trace, with an explanation of the violation at its end."""
     calls = ModelCalls(loaded, found.bounds)
     witness = _explained(Run(calls, found.bounds), found, item)
     return record(calls, found.bounds, found.schedule, property=name_of(item), witness=witness, source=source)
@@ -173,7 +174,7 @@ def _explained(run: Run, found: Followed, item: str | UserProperty) -> Witness:
 
 
 def lines(small: Shrunk) -> Iterator[str]:
-    """The report: how much was removed, how much remains, and whether a smaller violation can exist."""
+    """Yield the report: how much was removed, how much remains, and whether a smaller violation can exist."""
     violation, after = small.trace.violation, dict(zip(NAMES, small.after, strict=True))
     assert violation is not None
     before = dict(zip(NAMES, small.before, strict=True))

@@ -38,8 +38,8 @@ FAULTY = 0.1
 class Walk:
     """A run that follows a script as far as possible, then continues at random with the given biases.
 
-    `schedule` lists its events. `wrong` maps each violated property to the number of steps up to the violation.
-    `reached` collects the values of `overtaken` along the run. `deliveries` counts the deliveries.
+    `schedule` lists its events. `violations` maps each violated property to the number of steps up to the violation.
+    `overtaking` collects the values of `measure_overtaking` along the run. `deliveries` counts the deliveries.
     """
 
     def __init__(self, calls: ModelCalls, bounds: Bounds, judge: Judge, wanted: Preference, choose: Random) -> None:
@@ -57,11 +57,11 @@ class Walk:
 
     @property
     def waits(self) -> int:
-        """How many packets were not taken when their turn came."""
+        """The number of packets that could not be received when they were first in line."""
         return len(self._waited)
 
     def go(self, script: Script = ()) -> None:
-        """Follow the script, then the preferences, to the end of the run."""
+        """Follow the script, then take biased random steps until the run ends."""
         follower = Follower(self.run)
         for intent in script:
             event = follower.event(intent)
@@ -154,7 +154,7 @@ class Walk:
         return ReceiveEvent(transit.packet.to, transit.message, alternative, transit.packet.sender, place)
 
     def _step_alone(self) -> bool:
-        """A step of one process, or of all together, with nothing received."""
+        """Take a random internal or joint step; return False if there is none."""
         events: tuple[Event, ...] = (*self.run.enabled_internals(), *self.run.enabled_joints())
         return bool(events) and self._take(self._choose.choice(events))
 
@@ -167,7 +167,7 @@ class Walk:
 
 
 def overtaken(past: Past) -> tuple[int, int]:
-    """How far a causal past has run ahead of its undelivered messages.
+    """Measure how far a causal past has run ahead of its undelivered messages.
 
     Returns the number of undelivered copies, and the largest number of processes that sent causally after one of them.
     """
