@@ -1,5 +1,5 @@
-"""The data pipeline on Spark: exploration beyond one machine, the papers' simulations at full size, audits of logs.
+"""Spark jobs: distributed state-space exploration, the papers' simulations at full size, and audits of message logs.
 
 Every job reads and writes Parquet with documented schemas, runs on `local[*]` or on any cluster, and gives the same
-answer on one worker or many.
+result with any number of workers.
 """

@@ -1,4 +1,4 @@
-"""Files on HDFS, with those methods of `pathlib.Path` that the jobs use. Every failure is an OSError."""
+"""Paths on HDFS, with the methods of `pathlib.Path` that the jobs use. Every failed file operation raises OSError."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from typing import Any
 from ..errors import EnvironmentProblem
 
 PATIENCE = 20.0
-"""Seconds to wait for the first answer of a name node. The client itself would try again for minutes."""
+"""Seconds to wait for a name node's first reply. The client itself would retry for minutes."""
 PIECE = 8 * 2**20
-"""Bytes that are copied at a time."""
+"""The number of bytes to copy at a time."""
 
 
 @cache
 def client_of(server: str) -> Any:
-    """The client for HOST:PORT, a name service, or ("") the default file system. Raises EnvironmentProblem."""
+    """Return the client for HOST:PORT, a name service, or "" (the default file system). Raises EnvironmentProblem."""
     try:
         from hdfs_native import Client
     except ImportError:
@@ -50,7 +50,7 @@ def client_of(server: str) -> Any:
 
 @dataclass(frozen=True, order=True)
 class HdfsPath:
-    """An absolute `path` on the file system of `server` (see `client_of`). It can be sent to workers."""
+    """An absolute `path` on the file system of `server` (see `get_client`). It can be pickled and sent to workers."""
 
     server: str
     path: PurePosixPath
@@ -73,16 +73,16 @@ class HdfsPath:
 
     @property
     def parent(self) -> HdfsPath:
-        """The folder above."""
+        """The parent folder."""
         return replace(self, path=self.path.parent)
 
     def absolute(self) -> HdfsPath:
-        """The path itself."""
+        """Return the path itself, which is always absolute."""
         return self
 
     @contextmanager
     def _client(self) -> Iterator[Any]:
-        """The client. Its errors lose the server's stack trace."""
+        """Provide the client, and convert its errors to OSError without the server's stack trace."""
         try:
             yield client_of(self.server)
         except FileNotFoundError:
@@ -93,34 +93,34 @@ class HdfsPath:
             raise OSError(number, said.partition("\n")[0][:300], str(self)) from None
 
     def status(self) -> Any:
-        """An object with `isdir`, `length` (bytes) and `modification_time` (milliseconds); None if nothing is there."""
+        """Return an object with `isdir`, `length` (bytes) and `modification_time` (ms); None if the path is missing."""
         with suppress(FileNotFoundError), self._client() as client:
             return client.get_file_info(str(self.path))
         return None
 
     def exists(self) -> bool:
-        """Whether this is a file or a folder."""
+        """Return whether this file or folder exists."""
         return self.status() is not None
 
     def is_dir(self) -> bool:
-        """Whether this is a folder."""
+        """Return whether this is a folder."""
         return bool((status := self.status()) and status.isdir)
 
     def is_file(self) -> bool:
-        """Whether this is a file."""
+        """Return whether this is a file."""
         return bool((status := self.status()) and not status.isdir)
 
     def iterdir(self) -> list[HdfsPath]:
-        """The entries of this folder."""
+        """Return the entries of this folder."""
         with self._client() as client:
             return [self / PurePosixPath(status.path).name for status in client.list_status(str(self.path))]
 
     def glob(self, pattern: str) -> list[HdfsPath]:
-        """The entries whose names match; none if this is no folder."""
+        """Return the entries whose names match `pattern`; none if this is not a folder."""
         return [entry for entry in self.iterdir() if fnmatchcase(entry.name, pattern)] if self.is_dir() else []
 
     def mkdir(self, parents: bool = False, exist_ok: bool = True) -> None:
-        """Make this folder. HDFS never objects to a folder that exists."""
+        """Create this folder. HDFS never reports an error if it already exists."""
         with self._client() as client:
             client.mkdirs(str(self.path), 0o755, parents)
 
@@ -130,17 +130,17 @@ class HdfsPath:
             client.rename(str(self.path), str(target.path), True)
 
     def remove(self) -> None:
-        """Delete this file or folder with all that is in it, if it exists."""
+        """Delete this file, or this folder recursively, if it exists."""
         with self._client() as client:
             client.delete(str(self.path), True)
 
     def reader(self) -> Any:
-        """The file, open for reading bytes."""
+        """Open the file for reading bytes."""
         with self._client() as client:
             return client.read(str(self.path))
 
     def write_from(self, source: Any) -> None:
-        """Write the bytes of an open file here, whole or not at all. The folder must exist."""
+        """Atomically write the bytes of the open file `source` to this path. The folder must exist."""
         unfinished = self.parent / f".{uuid.uuid4().hex}.unfinished"
         try:
             with self._client() as client:
@@ -156,9 +156,9 @@ class HdfsPath:
             raise
 
     def lease(self) -> Any:
-        """The file, open for writing, which HDFS allows one process at a time. Raises BlockingIOError for a second.
+        """Open the file for writing, as a lock: HDFS allows one writer at a time. Raises BlockingIOError if it is held.
 
-        The lease of a process that has died ends after a minute.
+        The lease of a dead process expires after a minute.
         """
         exists = self.exists()
         try:

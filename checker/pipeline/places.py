@@ -1,4 +1,4 @@
-"""Where the jobs keep their files: a place is a path on this machine, or one on HDFS."""
+"""File operations for the Spark jobs that work alike on local paths and on HDFS."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ SHARED = "every worker needs to see this folder, on a file system that all share
 
 
 def place_of(text: str, what: str) -> Place:
-    """The place that a path, a file: URI or an hdfs: URI names. Raises UsageError, naming `what`, for other URIs."""
+    """Parse a local path, a file: URI or an hdfs: URI. Raises UsageError, naming `option`, for other URIs."""
     uri = URI.fullmatch(text)
     if uri is None:
         return Path(text)
@@ -42,13 +42,13 @@ def place_of(text: str, what: str) -> Place:
 
 
 def entries(folder: Place, pattern: str) -> list[Place]:
-    """The entries of a folder whose names match a shell pattern, sorted by name; none if there is no such folder."""
+    """Return a folder's entries that match a shell pattern, sorted by name; none if the folder does not exist."""
     found: list[Place] = [*folder.glob(pattern)]
     return sorted(found, key=lambda entry: entry.name)
 
 
 def remove(place: Place) -> None:
-    """Delete a file, or a folder with all that is in it, if it exists. Raises OSError."""
+    """Delete a file, or a folder recursively, if it exists. Raises OSError."""
     if isinstance(place, HdfsPath):
         place.remove()
     elif place.is_dir() and not place.is_symlink():
@@ -58,18 +58,18 @@ def remove(place: Place) -> None:
 
 
 def move(source: Place, target: Any) -> None:
-    """Rename a file or folder atomically, to a place on the same file system. Raises OSError."""
+    """Rename a file or folder atomically, within one file system. Raises OSError."""
     source.replace(target)
 
 
 def source_of(file: Place) -> Any:
-    """A file in a form that the readers of PyArrow take. Raises OSError."""
+    """Return a file in a form that PyArrow's readers accept. Raises OSError."""
     return file.reader() if isinstance(file, HdfsPath) else file.absolute()  # PyArrow takes a:b for a URI
 
 
 @contextmanager
 def whole_file(target: Place) -> Iterator[Path]:
-    """A local file to write, which becomes `target` when the block ends without an error. Raises OSError."""
+    """Provide a local temporary path, which replaces `target` if the block ends without an error. Raises OSError."""
     if isinstance(target, HdfsPath):
         with tempfile.TemporaryDirectory(prefix="precede-") as folder:
             yield Path(folder, target.name)
@@ -86,7 +86,7 @@ def whole_file(target: Place) -> Iterator[Path]:
 
 
 def write_table(table: Any, target: Place, **options: Any) -> None:
-    """Write an Arrow table as Parquet, whole or not at all, with the `options` of PyArrow. Raises OSError."""
+    """Atomically write an Arrow table as Parquet, passing `options` to PyArrow. Raises OSError."""
     from pyarrow import parquet
 
     with whole_file(target) as local, local.open("wb") as file:
@@ -94,7 +94,7 @@ def write_table(table: Any, target: Place, **options: Any) -> None:
 
 
 def write_text(target: Place, text: str) -> None:
-    """Write a text in UTF-8, whole or not at all. Raises EnvironmentProblem."""
+    """Atomically write a string in UTF-8. Raises EnvironmentProblem."""
     try:
         with whole_file(target) as local:
             local.write_bytes(text.encode("utf-8"))
@@ -103,7 +103,7 @@ def write_text(target: Place, text: str) -> None:
 
 
 def read_bytes(file: Place, what: str, largest: int) -> bytes:
-    """The content of a file of at most `largest` bytes that should be a `what`. Raises EnvironmentProblem, OSError."""
+    """Read a file of at most `max_bytes`; `what` names its type in errors. Raises EnvironmentProblem or OSError."""
     if isinstance(file, Path):
         return files.read_bytes(file, what, largest)
     if not file.is_file():

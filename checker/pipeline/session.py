@@ -34,16 +34,16 @@ if TYPE_CHECKING:
 LOCAL = "local[*]"
 MASTERS = re.compile(r"local|local\[(\*|\d+)(,\d+)?\]|local-cluster\[\d+,\d+,\d+\]|(spark|k8s)://\S+|yarn")
 IN_ONE_PROCESS = re.compile(r"local(\[(\*|[1-9][0-9]*)\])?")
-"""Masters without workers of their own."""
+"""Matches the masters that have no separate executor processes."""
 LOOPBACK = re.compile(r"spark://(localhost|127(\.\d+){3})(:\d+)?")
-"""A standalone cluster on this machine that no other machine reaches."""
+"""Matches a standalone cluster on this machine that other machines cannot reach."""
 READING_ALL = {"spark.sql.files.ignoreMissingFiles": "false", "spark.sql.files.ignoreCorruptFiles": "false"}
-"""A file that a worker does not find, or cannot read, is an error, whatever the settings of the cluster say."""
+"""Make a missing or unreadable file an error, whatever the cluster's own settings are."""
 IN_PYTHON = ("explore", "study")
-"""Jobs in which Java only moves bytes. Its optimising compiler would take more time than it saves."""
+"""Jobs in which Java only moves bytes, so its optimising compiler would cost more time than it saves."""
 SMALLEST_MEMORY = 512 * 2**20
 PATTERNS = set("[]{}*?\\,:")
-"""Characters that mean something else in the paths of Spark."""
+"""Characters with a special meaning in Spark's paths."""
 QUIET = """\
 rootLogger.level = error
 rootLogger.appenderRef.stderr.ref = stderr
@@ -53,7 +53,7 @@ appender.stderr.target = SYSTEM_ERR
 appender.stderr.layout.type = PatternLayout
 appender.stderr.layout.pattern = %p %c{1}: %m%n
 """
-"""Log4j's own properties format: only errors."""
+"""A Log4j configuration that logs only errors."""
 SQL_SETTINGS = {"spark.sql.session.timeZone": "UTC", "spark.sql.execution.arrow.pyspark.enabled": "true", **READING_ALL}
 DRIVER_PYTHON = "PYSPARK_DRIVER_PYTHON"
 """The variable from which Spark's start script takes the Python that has PySpark."""
@@ -67,9 +67,9 @@ _cleanup = ExitStack()
 
 
 def uri_of(path: Place) -> str:
-    """A place as a URI, also a local one, since a cluster may have another default file system.
+    """Return a path as a URI, even a local one, since a cluster may have another default file system.
 
-    Raises UsageError if the path has characters that Spark reads as patterns.
+    Raises UsageError if the path has characters that Spark reads as glob patterns.
     """
     text = str(path.absolute() if isinstance(path, Path) else path.path)
     if set(text) & PATTERNS:
@@ -78,7 +78,7 @@ def uri_of(path: Place) -> str:
 
 
 def check_options(master: str | None, memory: int) -> None:
-    """Raise UsageError for a master that Spark does not know, or for too few bytes of memory."""
+    """Raise UsageError for an invalid Spark master, or for too little `memory` (in bytes)."""
     if master is not None and not MASTERS.fullmatch(master):
         raise UsageError(
             f"--master {master}: write local[N], local[*], local-cluster[N,CORES,MIB], spark://HOST:PORT, "
@@ -316,7 +316,7 @@ def _launch_java(settings: dict[str, str], errors: int) -> None:
 
 def _stop_session(session: SparkSession) -> None:
     with suppress(Exception), warnings.catch_warnings(action="ignore"):
-        session.stop()  # the Java process may be gone, killed by hand or by a signal to all of us
+        session.stop()  # the Java process may be gone, killed by hand or by a signal to the group
 
 
 def _stop_java(gateway: Any) -> None:

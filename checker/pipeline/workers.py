@@ -1,4 +1,4 @@
-"""What the workers of a cluster need, and one clear line for each need that is not met."""
+"""Check a Spark cluster's workers (Python, version, shared folder), and explain each failure in one line."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from pyspark import SparkContext
 
 PATIENCE = 15.0
-"""Seconds without any worker after which the user is told."""
+"""The time without any worker after which the user is warned."""
 
 PYTHON = "set PYSPARK_PYTHON to a Python on the workers that has the same precede as this command"
 NO_PYTHON = re.compile(r'Cannot run program "([^"]*)"')
@@ -30,18 +30,18 @@ UNSEEN = re.compile(
     r"(?:(?P<made>Mkdirs failed to create)|Encountered error while reading file) file:(?://)?(?P<folder>/.*?)"
     r"(?:/\.writing/|/\.reading-|/(?:states|locals|steps|packets|model_states)/level=|/_temporary/|[\n:]|\.\s|$)"
 )
-"""How Spark reports a folder that a worker cannot make, and a file that it cannot read."""
+"""Matches Spark's errors for a folder that a worker cannot create, or a file that it cannot read."""
 
 DIED = re.compile(r"ExecutorLostFailure \(.*?\)(?: Reason: (?P<why>[^\n.]{,100}))?|Python worker exited unexpectedly")
-"""How Spark reports processes of workers that ended while they computed."""
+"""Matches Spark's errors for a worker process that died during a task."""
 
 GOES_ON = "it may need more memory (--memory); the same command goes on where it was"
 
 
 def python_of_workers(master: str, configured: str | None) -> str:
-    """The Python that workers run: the `configured` spark.pyspark.python, else PYSPARK_PYTHON, else this one.
+    """Return the workers' Python: the `configured` spark.pyspark.python, else PYSPARK_PYTHON, else this interpreter.
 
-    With a local master, a Python without this precede is passed over: the setting is probably meant for other work.
+    With a local master, ignore a Python that lacks this version of precede: it is probably set for other work.
     """
     named = configured or os.environ.get("PYSPARK_PYTHON") or sys.executable
     if named == sys.executable or not master.startswith("local") or _has_this_precede(named):
@@ -60,31 +60,31 @@ def _has_this_precede(python: str) -> bool:
 
 
 def check_version(tool: str) -> None:
-    """Raises EnvironmentProblem where a worker has another version of precede than the command that asks it."""
+    """Raise EnvironmentProblem if this worker's version of precede differs from `tool`, the driver's version."""
     if tool != TOOL:
         raise EnvironmentProblem(f"a worker has {TOOL}, and this command is {tool}: install the same everywhere")
 
 
 def has_no_worker(context: SparkContext) -> bool:
-    """Whether no worker of a cluster has started an executor for this session (yet, or any more)."""
+    """Return whether the session currently has no executor on any worker of its cluster."""
     if str(context.master).startswith("local"):
         return False
     return int(context._jsc.sc().getExecutorMemoryStatus().size()) < 2  # the driver is one of them
 
 
 def waiting_text(context: SparkContext) -> str:
-    """What the user is told while no worker takes the job."""
+    """Return the message for the user while no worker accepts the job."""
     memory = context.getConf().get("spark.executor.memory")
     return f"no worker of {context.master} has taken the job yet; it needs one with {memory} of free memory (--memory)"
 
 
 @contextmanager
 def warning_without_workers(context: SparkContext) -> Iterator[None]:
-    """Warn once if the jobs of this block wait for a worker, which Spark does silently and for ever."""
+    """Warn once if the jobs in this block wait for a worker, which Spark would do silently and for ever."""
     over = Event()
 
     def watch() -> None:
-        with suppress(Exception):  # the Java process may be gone; whoever waits for the job is told so
+        with suppress(Exception):  # the Java process may be gone; the thread that waits for the job reports that
             while not over.wait(2 * PATIENCE):
                 if has_no_worker(context):
                     warnings.warn(waiting_text(context), stacklevel=1)
@@ -98,16 +98,16 @@ def warning_without_workers(context: SparkContext) -> Iterator[None]:
 
 
 def unseen_folder(text: str) -> str:
-    """A clear message if Spark's error says that a worker cannot see a folder; else ""."""
+    """Return a clear message if Spark's error says that a worker cannot access a folder, otherwise ""."""
     found = UNSEEN.search(text)
     return f"a worker cannot {'write' if found['made'] else 'read'} {found['folder']}: {SHARED}" if found else ""
 
 
 def in_one_line(error: BaseException) -> str:
-    """What went wrong, out of a Java or Python stack trace."""
+    """Extract the cause of a failure from a Java or Python stack trace, as one line."""
     try:
         text = str(error)
-    except Exception:  # the message of some errors has to be asked for, and the session may be gone
+    except Exception:  # some errors fetch their message from Java, which may be gone
         text = getattr(error, "_desc", None) or type(error).__name__
     own = re.search(r"precede\.checker\.errors\.\w+: (.*)", text)
     if own:

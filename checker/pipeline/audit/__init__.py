@@ -1,8 +1,9 @@
-"""Audits of recorded message logs: was causal order violated, where, and what would each algorithm have cost?
+"""Audit recorded message logs: was causal order violated, where, and what would each algorithm have cost?
 
-`sources` and `readers` make a table of events (`tables`) of a log; `accounts` tallies what was read. `identities`,
-or `clocks` with `clock_hints`, find the messages of an `execution`. `judging` gives its verdict with the kernels of
-`pairing`, `holding`, `synchrony`, `crowns` and `chains`; `conformance` replays it through a model. `costs` and `delays`
-say what causal order would have cost. `describing`, `report`, `pictures`, `exporting` and `store` write the answer.
-`running` and `on_spark` audit whole logs, `stream` and `monitor` growing ones. `generating` writes logs for tests.
+- Input: `sources` and `readers` parse logs into a table of events (`tables`); `read_stats` counts what they read.
+- Messages: `message_ids`, or `clock_inference` for logs without ids, builds an `execution` (one recorded run).
+- Verdict: `execution_analysis` uses `message_pairs`, `early_deliveries`, `crowns` and `causal_chains`.
+- Algorithms: `conformance` replays the log through a model; `costs` computes each algorithm's overhead.
+- Output: `documents`, `report`, `diagrams`, `shiviz_export` and `store`.
+- Entry points: `runner` and `on_spark` (whole logs), `stream` and `monitor` (growing logs), `log_generator` (tests).
 """

@@ -1,4 +1,7 @@
-"""What was read of each log and what was not, and which files are parts of one execution."""
+"""Statistics on how much of each log the readers understood, and detection of files that form one execution.
+
+A *doubt* is a message that explains why the audit cannot conclude that causal order holds, and how to fix that.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +28,13 @@ ONE_PROCESS = "all events are of one process; name the field that tells processe
 
 @dataclass
 class Lines:
-    """How many lines of some sort there are, and the first of them."""
+    """The number of log lines in one category, and the first few line numbers."""
 
     count: int = 0
     first: list[int] = field(default_factory=list)
 
     def add(self, lines: Any) -> None:
-        """Count an array of line numbers."""
+        """Add an array of line numbers to the tally."""
         self.count += len(lines)
         self.first = sorted([*self.first, *np.sort(lines)[:FIRST_LINES].tolist()])[:FIRST_LINES]
 
@@ -42,13 +45,13 @@ class Lines:
 
 @dataclass
 class Account:
-    """The tally of one log. `unknown` are unknown words at events with a message id, `other` the remaining words that
-    stand for no send, receipt or delivery."""
+    """Counts for one log. `unknown` holds the unrecognised verbs of events with a message id; `other` holds the
+    remaining verbs that mean neither send, receipt nor delivery."""
 
     log: Log
     events: int = 0
     messages: int = 0
-    """Sends, receipts and deliveries."""
+    """The number of sends, receipts and deliveries."""
     broken: int = 0
     wordless: Lines = field(default_factory=Lines)
     passed: Lines = field(default_factory=Lines)
@@ -56,12 +59,12 @@ class Account:
     other: dict[str, Lines] = field(default_factory=dict)
     unusable: dict[str, Lines] = field(default_factory=dict)
     processes: set[str] = field(default_factory=set)
-    """Two at most are kept from each batch: all that matters is whether there is only one."""
+    """At most two process names from each batch: enough to tell whether the log has only one process."""
     executions: set[str] = field(default_factory=set)
-    """Kept only while the log has one process."""
+    """Execution names, collected only while the log has a single process."""
 
     def add(self, rows: pa.Table | pa.RecordBatch) -> None:
-        """Count some EVENTS of this log."""
+        """Count a batch of `EVENTS` rows from this log."""
         kinds, lines = np.asarray(rows["kind"]), np.asarray(rows["line"])
         self.events += int((kinds >= OTHER).sum())
         self.broken += int((kinds == BROKEN).sum())
@@ -87,7 +90,7 @@ class Account:
 
     @property
     def is_half_read(self) -> bool:
-        """Whether at least half of the lines were passed over, or have no kind."""
+        """Whether at least half of the lines were skipped or have no event kind."""
         form = self.log.form
         each = 1 + form.parser[0].count(r"\n") if form.parser else form.shape.lines if form.shape else 1
         return self.passed.count + self.wordless.count >= max(
@@ -95,7 +98,7 @@ class Account:
         )
 
     def doubts(self) -> Iterator[str]:
-        """Why no all-clear can rest on this log, and what to do about it."""
+        """Yield each reason why this log cannot support a verdict of "holds", with advice on how to fix it."""
         layout, name = self.log.form.layout, self.log.path.name
         if layout.examples and layout.missing and not self.messages:
             options = " ".join(f"--field {meaning}=NAME" for meaning in layout.missing)
@@ -119,7 +122,7 @@ class Account:
         yield from (f"{name}: {doubt}" for doubt in layout.doubts)
 
     def document(self, file: str) -> dict[str, Any]:
-        """One of the `logs` of precede-audit."""
+        """Return this log's entry in the `logs` list of the precede-audit JSON format."""
         layout = self.log.form.layout
         return {
             "file": file,
@@ -136,12 +139,12 @@ class Account:
 
 
 def listed(words: dict[str, Lines]) -> str:
-    """Words with their lines: "`ack` (lines 3, 7)"."""
+    """Format words with their line numbers, such as "`ack` (lines 3, 7)"."""
     return ", ".join(f"`{short(word)}` ({lines})" for word, lines in words.items())
 
 
 def accounts_of(logs: Sequence[Log], batches: Iterable[pa.RecordBatch]) -> list[Account]:
-    """The account of each log; the batches have the `COLUMNS` of all EVENTS, in any order."""
+    """Return the statistics of each log. `batches` hold the `STATS_COLUMNS` of all `EVENTS` rows, in any order."""
     accounts = [Account(log) for log in logs]
     for batch in batches:
         files = pc.unique(batch["file"]).to_pylist()
@@ -151,8 +154,8 @@ def accounts_of(logs: Sequence[Log], batches: Iterable[pa.RecordBatch]) -> list[
 
 
 def joined_executions(accounts: Sequence[Account]) -> dict[str, str]:
-    """New names for the executions of files that belong together: each holds one process, and their paths differ only
-    in the name of that process. gov/a-Log.txt and gov/b-Log.txt become gov/*-Log.txt."""
+    """Map execution names to a shared name where several files each hold one process and their paths differ only in
+    that process's name. For example, gov/a-Log.txt and gov/b-Log.txt become gov/*-Log.txt."""
     groups: dict[str, list[Account]] = {}
     for account in accounts:
         if len(account.processes) == 1:
@@ -169,7 +172,7 @@ def joined_executions(accounts: Sequence[Account]) -> dict[str, str]:
 
 
 def _patterns(path: Place, process: str) -> set[str]:
-    """The path with a star for the name of the process, or for its number: node2.log may be the log of P2."""
+    """Return the path with `*` in place of the process's name or number (node2.log may be the log of P2)."""
     text = escape_name(path.as_posix() if isinstance(path, Path) else str(path))
     number = process[len(process.rstrip("0123456789")) :]
     found = (m for name in (process, number) if name for m in re.finditer(re.escape(name), text, re.IGNORECASE))
@@ -177,7 +180,7 @@ def _patterns(path: Place, process: str) -> set[str]:
 
 
 def lone_processes(accounts: Sequence[Account], joined: dict[str, str]) -> Iterator[str]:
-    """The doubt about several files that hold one process each and are judged apart."""
+    """Yield a doubt if files that hold one process each were checked as separate executions."""
     alone = [
         a.log
         for a in accounts
@@ -190,7 +193,7 @@ def lone_processes(accounts: Sequence[Account], joined: dict[str, str]) -> Itera
 
 @dataclass
 class Survey:
-    """The accounts of all logs, and the new names of executions that consist of several files."""
+    """The read statistics of all logs, and the shared names of executions that span several files."""
 
     logs: Sequence[Log]
     reading: Reading
@@ -198,13 +201,13 @@ class Survey:
     joined: dict[str, str] = field(default_factory=dict)
 
     def count(self, batches: Iterable[pa.RecordBatch]) -> frozenset[int]:
-        """Count all EVENTS, and return the numbers of the logs that were understood only in part."""
+        """Count all `EVENTS` rows, and return the indices of the logs that were only partly understood."""
         self.accounts = accounts_of(self.logs, batches)
         self.joined = {} if self.reading.together else joined_executions(self.accounts)
         return frozenset(account.log.number for account in self.accounts if any(account.doubts()))
 
     def doubts(self) -> list[str]:
-        """Why no all-clear can rest on these logs, each with what to do."""
+        """Return every reason why these logs cannot support a verdict of "holds", each with advice."""
         read = [account for account in self.accounts if account.log.path not in self.reading.left_out]
         own = [doubt for account in read for doubt in account.doubts()]
         return [*own, *lone_processes(self.accounts, self.joined), *self.reading.doubts]

@@ -1,5 +1,4 @@
-"""One execution audited: a pure function from its events to everything that is said of it, here or in a Spark
-worker."""
+"""Audit one execution: a pure function from its events to all its results, run locally or in a Spark worker."""
 
 from __future__ import annotations
 
@@ -19,13 +18,13 @@ from .pictures import pictures
 from .readers.words import Words
 
 LONG = 100_000
-"""Events from which on the costs are computed by compiled algorithms."""
+"""Above this number of events, the compiled algorithms compute the costs instead of the Python models."""
 
 
 @dataclass
 class Audited:
-    """The answer: the documents of the executions (`SHOWN` at most), counts over all, the exit code, how it was
-    done."""
+    """The result of a whole audit: the JSON documents of the executions (limited by `MAX_DOCUMENTS`), totals over all
+    executions, the exit code, and the engine that ran."""
 
     documents: list[dict[str, Any]]
     verdicts: dict[str, int]
@@ -36,25 +35,25 @@ class Audited:
     engine: str
     notes: list[str]
     doubts: list[str] = field(default_factory=list)
-    """Why the audit is incomplete, each with what to do."""
+    """The reasons why the audit is incomplete, each with advice."""
     logs: list[dict[str, Any]] = field(default_factory=list)
     deliveries: int = 0
     deviation: dict[str, Any] | None = None
-    """The first event that the model does not allow."""
+    """The first event that the model (--model) does not allow."""
     traces: dict[str, list[str]] = field(default_factory=dict)
-    """By execution, the runs around its violations as texts of trace files."""
+    """For each execution, the excerpts around its violations, as the contents of trace files."""
 
     @property
     def exit_code(self) -> int:
-        """12 where causal order or the model is violated, 3 where not everything could be judged, else 0."""
+        """12 if the log violates causal order or the model, 3 if the audit is incomplete, otherwise 0."""
         if self.verdicts["none"] or self.verdicts["fifo"] or self.deviation:
             return VIOLATED
         return INCOMPLETE if self.doubts else HOLDS
 
 
 class Wanted(NamedTuple):
-    """What should be made of each execution: the names of the logs, diagrams at most, whether it is kept in --out, and
-    whether the logs are so long that compiling the algorithms for their costs is worth while."""
+    """Options for auditing each execution. `files`: the log names. `diagrams`: the most diagrams to draw. `is_stored`:
+    the results go to --out. `is_long`: the logs are long enough to justify the compiled cost algorithms."""
 
     files: Sequence[str]
     diagrams: int
@@ -63,12 +62,12 @@ class Wanted(NamedTuple):
     words: Words = Words()
     order: str | None = None
     doubted: frozenset[int] = frozenset()
-    """The numbers of the logs that were understood only in part."""
+    """The indices of the logs that were only partly understood."""
     algorithm: Algorithm | None = None
 
 
 def audit(name: str, table: pa.Table, wanted: Wanted) -> dict[str, Any]:
-    """The row of PARTS for the EVENTS of one execution, in the order of their files and lines."""
+    """Audit the `EVENTS` rows of one execution, sorted by file and line, and return its row of `PARTS`."""
     judged = judge(name, table, wanted.words, wanted.order)
     describer = Describer(judged, wanted.files)
     drawn = pictures(describer, wanted.diagrams) if wanted.diagrams and (wanted.kept or len(judged.early)) else []

@@ -1,7 +1,7 @@
-"""Compiled: the smallest violating pairs, and the causal chains between events.
+"""Find shortest causal chains between events, and the smallest pair of messages that violates causal or FIFO order.
 
-A chain from one event to another is a sequence of messages, each sent after the one before was delivered at its sender;
-the fewest messages make the smallest. Everything between two events lies between them in the order.
+A *chain* is a sequence of messages, each sent after its sender delivered the previous one. The compiled searches scan
+only the part of the event order between the two ends, because every event of a chain lies there.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from .tables import DELIVER, SEND
 
 FAR = 2**30
 MOST_STEPS = 500_000_000
-"""Events looked at in search of the smallest pair of one execution."""
+"""The most events to visit in the search for the smallest pair of one execution."""
 
 
 class Pair(NamedTuple):
-    """`early` is the copy that was delivered before message `late`, which should have come before it; `chain` the
-    messages between their sends; `exact` whether no pair has a shorter chain (None: not all were looked at)."""
+    """Copy `early` was delivered before message `late`, which should have preceded it. `chain` links their sends.
+    `exact` is true if no pair has a shorter chain, and false if the search did not examine all pairs."""
 
     early: int
     late: int
@@ -31,7 +31,7 @@ class Pair(NamedTuple):
 
 
 def chain(execution: Execution, order: Ordered, role: Array, first: int, last: int) -> tuple[int, ...] | None:
-    """The messages of a shortest causal chain from one event to another; None where there is none."""
+    """Return the messages of a shortest causal chain from event `first` to event `last`, or None."""
     begin, end = int(order.place[first]), int(order.place[last])
     if begin < 0 or end < begin:
         return None
@@ -48,7 +48,7 @@ def chain(execution: Execution, order: Ordered, role: Array, first: int, last: i
 def _chain(  # type: ignore[no-untyped-def]
     order, process, message, role, begin, end, hops, via, sent_hops, sent_via, found
 ):
-    """Put the messages of a shortest chain into `found`; returns how many, or -1. It is at no process twice."""
+    """Write a shortest chain (it visits no process twice) into `found`; return its length, or -1 if none exists."""
     hops[process[order[begin]]] = 0
     for i in range(begin, end + 1):
         e = order[i]
@@ -70,8 +70,8 @@ def _chain(  # type: ignore[no-untyped-def]
 
 
 def smallest_causal_pair(execution: Execution, paired: Paired, order: Ordered, early: Array) -> Pair:
-    """Of the copies `early`, delivered too early, in order of their deliveries, the first with a shortest chain from
-    the send of a message that should have come before."""
+    """Return the violating pair with the shortest chain from the overtaken message's send. `early` lists the copies
+    that were delivered too early, in delivery order; the first one wins a tie."""
     oldest = _oldest_behind(execution, paired, order, early)
     copy, late, is_exact = _smallest(
         order.events, order.place, execution.process, execution.message, paired.role, paired.position, paired.send,
@@ -84,7 +84,7 @@ def smallest_causal_pair(execution: Execution, paired: Paired, order: Ordered, e
 
 
 def _oldest_behind(execution: Execution, paired: Paired, order: Ordered, early: Array) -> Array:
-    """For each early copy the place of the oldest send whose message comes to the same process after it, or never."""
+    """For each early copy, return the rank of the oldest send whose message reaches its process later or never."""
     sent = order.place[paired.send[paired.of]]
     position = np.where(paired.delivered >= 0, paired.position[paired.delivered], FAR)
     wanted = np.isin(paired.to, np.unique(paired.to[early])) & (sent >= 0)
@@ -128,6 +128,7 @@ def _smallest(  # type: ignore[no-untyped-def]
     message_hops,
     seen_in,
 ):
+    """Search backwards from each early copy's send; return (copy, overtaken message, whether the pair is minimal)."""
     best, best_copy, best_late = FAR, early[0], -1
     steps = 0
     for k in range(len(early)):
@@ -162,7 +163,7 @@ def _smallest(  # type: ignore[no-untyped-def]
 
 @kernel
 def _overtaken(copy_start, copy_end, to, delivered, position, m, d, here):  # type: ignore[no-untyped-def]
-    """Whether m is addressed to d and not delivered there up to position `here`."""
+    """Return whether message `m` is addressed to process `d` and still undelivered there at position `here`."""
     for c in range(copy_start[m], copy_end[m]):
         if to[c] == d:
             return delivered[c] < 0 or position[delivered[c]] > here
@@ -170,7 +171,7 @@ def _overtaken(copy_start, copy_end, to, delivered, position, m, d, here):  # ty
 
 
 def smallest_fifo_pair(execution: Execution, paired: Paired, early: Array) -> Pair:
-    """Of the copies `early`, overtaken on their channel, the first whose sends are closest together at the sender."""
+    """Return the first FIFO violation among the copies `early` whose two sends are closest at their sender."""
     p = paired
     copy, late = _closest(
         execution.process, execution.message, p.role, p.position, p.send, p.copy_start, p.copy_end, p.to, p.of,

@@ -16,9 +16,9 @@ from .tables import OTHER, SEND
 
 
 def owners(clocks: Mapping[str, Sequence[list[int]]], width: int) -> list[str]:
-    """The host of each entry of clocks such as [1, 0, 2], given the clocks of each host in their order.
+    """Return the host that owns each entry of array clocks such as [1, 0, 2], given each host's clocks in order.
 
-    A host's own entry grows in each of its events, and nobody has a larger value of it. The order of names breaks ties.
+    A host's own entry grows at each of its events, and no other host has a larger value there. Names break ties.
     """
     from scipy.optimize import linear_sum_assignment
 
@@ -36,15 +36,15 @@ def owners(clocks: Mapping[str, Sequence[list[int]]], width: int) -> list[str]:
 
 
 def said(table: pa.Table) -> list[str]:
-    """What the log says of each of its EVENTS."""
+    """Return the verb of each `EVENTS` row, or its text if it has no verb."""
     return [word or text or "" for word, text in zip(table["word"].to_pylist(), table["text"].to_pylist(), strict=True)]
 
 
 def with_ids_of_texts(table: pa.Table, words: Words, receiving: Sequence[int]) -> pa.Table | None:
-    """The EVENTS with ids from texts such as "send m1 to b" and "deliver m1".
+    """Return the `EVENTS` table with message ids taken from texts such as "send m1 to b" and "deliver m1".
 
-    None unless every id is sent once, every receipt has its send, and the rows `receiving`, whose clocks learn
-    something, are all receipts.
+    Return None unless every id is sent exactly once, every receipt has a send, and all rows in `receiving` (those whose
+    clocks learn something new) are receipts.
     """
     records = [sentence_record(text.partition(": ")[0], words) or {} for text in said(table)]
     kinds = [words.kind(record.get("kind", "")) or OTHER for record in records]

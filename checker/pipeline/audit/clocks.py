@@ -1,10 +1,10 @@
-"""Messages out of vector clocks, for logs without message ids, and what is wrong with the clocks.
+"""Infer the messages of a log without message ids from its vector clocks or event texts, and detect faulty clocks.
 
-An event at p whose clock takes over component k of q received from event k of q, unless another event that it received
-from knew that already. So every reception that brought news is found, and several in one event are told apart. What
-leaves no trace is said, not guessed: a message that brought nothing new (in particular every message that was overtaken
-in the sense of causal order: clocks alone never show a violation of it), which of several sends since the last tick it
-was, and what came before the log begins or in events that it lacks.
+If an event at p raises the clock entry of q to k, it received a message from event k of q, unless another of its
+sources already knew that event. This finds every receipt that brought new information, even several in one event.
+Clocks cannot show the following, which the audit reports rather than guesses: a message that brought nothing new (this
+includes every overtaken message, so clocks alone never show a violation of causal order); which of several sends since
+the last tick was received; and anything before the start of the log or in missing events.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from .tables import DELIVER, OTHER, SEND, short
 
 
 class Problem(NamedTuple):
-    """What is wrong in a line of a log; `code` is one of `PROBLEM_CODES` in `judging`."""
+    """A defect in one line of a log. `code` is a key of `execution_analysis.PROBLEM_CODES`."""
 
     file: int
     line: int
@@ -36,7 +36,7 @@ class Problem(NamedTuple):
 
 
 class Event(NamedTuple):
-    """An event of a log with clocks; `row` is its row in the table."""
+    """An event with a vector clock. `own` is its host's own clock entry, and `row` its row in the table."""
 
     host: str
     own: int
@@ -48,20 +48,20 @@ class Event(NamedTuple):
 
 @dataclass
 class Inferred:
-    """The events that carry messages: their sources and what could not be told."""
+    """The results of the inference so far: the sources of each receipt, problems, and counts of ambiguities."""
 
     sources: dict[int, list[Event]] = field(default_factory=dict)
-    """By row of a receiving event, the events that it received from."""
+    """For the row of each receiving event, the events that it received from."""
     quiet: list[Event] = field(default_factory=list)
-    """The events whose clocks learn nothing, at hosts that have heard of others."""
+    """The events whose clocks learn nothing new, at hosts that have already heard from others."""
     problems: list[Problem] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
 
 
 def infer(table: pa.Table, words: Words) -> tuple[Execution | None, list[Problem], Counter[str]]:
-    """The execution of a table of EVENTS with clocks, its problems, and how often what could not be told.
+    """Infer an execution from `EVENTS` rows with clocks; return it with the problems and counts of ambiguities.
 
-    None where no event has a clock that can be used.
+    The execution is None if no event has a usable clock.
     """
     found = Inferred()
     hosts = _hosts(table, found)
@@ -78,7 +78,7 @@ def infer(table: pa.Table, words: Words) -> tuple[Execution | None, list[Problem
 
 
 def _clocks(table: pa.Table) -> list[dict[str, int] | str]:
-    """The clock of each row as a map, or a sentence on why it has none."""
+    """Return each row's clock as a map from host to count, or an error message if it has no usable clock."""
     absent = "an event without a clock among events with clocks"
     clocks = [absent if text is None else parse_clock(text) for text in table["clock"].to_pylist()]
     widths = Counter(len(clock) if isinstance(clock, list) else 0 for clock in clocks if not isinstance(clock, str))
@@ -95,7 +95,7 @@ def _clocks(table: pa.Table) -> list[dict[str, int] | str]:
 
 
 def _spelling(name: str, others: Iterable[str], found: Inferred) -> str:
-    """A hint at a similar name, for the first problems of a log."""
+    """Suggest a similar name from `others`, but only for the first 100 problems of a log."""
     spelt = {short(other).lower(): short(other) for other in others} if len(found.problems) < 100 else {}
     return "".join(
         f"; is it a misspelling of {spelt[one]}?" for one in get_close_matches(short(name).lower(), spelt, 1, 0.7)
@@ -103,7 +103,7 @@ def _spelling(name: str, others: Iterable[str], found: Inferred) -> str:
 
 
 def _find_overtaken(table: pa.Table, words: Words, found: Inferred) -> None:
-    """Report receipts whose clocks learn nothing, if receipts with the same verb do learn something elsewhere."""
+    """Report receipts whose clocks learn nothing, if other receipts with the same verb do learn something."""
     texts = said(table)
     verbs = Counter(words.verb_in(texts[row]) for row in found.sources)
     receipts = {verb for verb in verbs if verb and words.kind(verb) != SEND}
@@ -114,7 +114,7 @@ def _find_overtaken(table: pa.Table, words: Words, found: Inferred) -> None:
 
 
 def _hosts(table: pa.Table, found: Inferred) -> dict[str, list[Event]]:
-    """The usable events of each host, by its own component."""
+    """Return the usable events of each host, sorted by the host's own clock entry."""
     hosts: dict[str, list[Event]] = {}
     columns = (table[name].to_pylist() for name in ("process", "file", "line"))
     for row, (clock, host, file, line) in enumerate(zip(_clocks(table), *columns, strict=True)):
@@ -188,7 +188,7 @@ def _sources(
     by_own: dict[tuple[str, int], Event],
     found: Inferred,
 ) -> list[Event]:
-    """The events that `event` received from: those that no other of them knew."""
+    """Return the events that `event` received from: the newly known events that no other of them already knew."""
     events = {q: by_own.get((q, k)) for q, k in news.items()}
     known = {q: source.clock for q, source in events.items() if source is not None}
     direct = []
@@ -229,7 +229,7 @@ def _judge_source(event: Event, source: Event, found: Inferred) -> None:
 
 
 def _execution(table: pa.Table, hosts: dict[str, list[Event]], found: Inferred) -> Execution:
-    """Every event as its deliveries, then its send; an event without either as itself."""
+    """Build the execution. Each log event becomes its deliveries and then its send, or else one local event."""
     readers: dict[int, list[str]] = {}
     sent: dict[int, Event] = {}
     for events in hosts.values():
@@ -262,7 +262,7 @@ def _execution(table: pa.Table, hosts: dict[str, list[Event]], found: Inferred) 
 def _in_host_order(
     hosts: dict[str, list[Event]], ordered: list[tuple[int, int, Event]]
 ) -> Iterable[tuple[int, int, Event]]:
-    """The events in the order of the log, those of a host that the log has out of order in the order of its clock."""
+    """Yield the events in log order, but reorder each host's own events by its clock."""
     next_of = {host: iter(events) for host, events in hosts.items()}
     for _, rank, event in ordered:
         found = next(next_of[event.host])

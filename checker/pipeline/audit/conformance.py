@@ -1,8 +1,8 @@
-"""Does a system do what its algorithm says? The log is replayed through a model, up to the first event that differs.
+"""Check that a logged system follows its algorithm: replay the log through a model, up to the first deviation.
 
-The model sends when the log sends. A delivery is too early if the model would still wait. A message is held without
-need if it has arrived and the model would deliver it, but its process first sends, or delivers a message that arrived
-only afterwards, or never delivers it. Copies that a process sends to itself are left out.
+The model sends when the log sends. A delivery is *too early* if the model would still wait. A message is *held without
+need* if it has arrived and the model would deliver it, but its process first sends, first delivers a later arrival, or
+never delivers it. The replay ignores copies that a process sends to itself.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class Algorithm(NamedTuple):
 
 @cache
 def loaded(algorithm: Algorithm) -> LoadedModel:
-    """The model. Raises UsageError for one whose steps a log of messages does not determine."""
+    """Load the model. Raises UsageError if a message log does not determine the model's steps."""
     found = load_model(*algorithm)
     if not found.model.direct or found.model.semantic:
         raise UsageError(
@@ -56,11 +56,11 @@ def loaded(algorithm: Algorithm) -> LoadedModel:
 
 
 class _Difference(Exception):
-    """The replay ends: the verdict, the event, and a sentence."""
+    """Ends the replay. Its arguments are the verdict, the event and an explanation."""
 
 
 def conformance(judged: Judged, algorithm: Algorithm, files: Sequence[str]) -> dict[str, Any]:
-    """The field `model` of an execution in precede-audit. Raises ModelError if the model fails."""
+    """Replay an execution and return its `model` field for the JSON report. Raises ModelError if the model fails."""
     execution, paired, order = judged.execution, judged.paired, judged.order
     answer = {"name": algorithm.name, "verdict": UNDECIDED, "file": None, "line": None}
     if execution is None or paired is None or order is None or judged.by_clocks or not paired.deliveries.any():
@@ -86,7 +86,7 @@ def conformance(judged: Judged, algorithm: Algorithm, files: Sequence[str]) -> d
 
 
 class _Replay:
-    """The states of the model, the packets in transit, and the messages that have arrived and are not delivered."""
+    """The state of a replay: the model's states, the packets in transit, and arrived but undelivered messages."""
 
     def __init__(self, execution: Execution, paired: Paired, model: LoadedModel) -> None:
         self.execution, self.paired, self.model = execution, paired, model
@@ -100,7 +100,7 @@ class _Replay:
         self.channels: dict[tuple[int, int], deque[int]] = {}
         self.arrived: dict[int, dict[int, int]] = {p: {} for p in by_name}
         self.ready: dict[int, dict[int, int]] = {p: {} for p in by_name}
-        """By process and message, the event since which the model would deliver it."""
+        """For each process and message, the event since which the model would deliver the message."""
 
     def take(self, event: int) -> None:
         p, m, role = int(self.execution.process[event]), int(self.execution.message[event]), self.paired.role[event]
@@ -115,7 +115,7 @@ class _Replay:
             self._deliver(event, p, m)
 
     def _steps(self, p: int, m: int) -> tuple[Step, ...]:
-        """The steps that deliver a message now. A model for FIFO channels is offered only the oldest of a channel."""
+        """Return the steps that deliver `m` at `p` now. A FIFO model is offered only a channel's oldest packet."""
         packet = self.packets.get((m, self.number[p]))
         if packet is None or self.channels.get((packet.sender, packet.to), [m])[0] != m:
             return ()
@@ -162,7 +162,7 @@ class _Replay:
         return steps[0]
 
     def check_held(self, p: int, before: int, event: int | None) -> None:
-        """Raise for a message that the model would have delivered before event `before`; `event` None: the log ends."""
+        """Raise `_Deviation` if `p` holds a message deliverable before event `before`. `event` None: the log ended."""
         for m, since in self.ready[p].items():
             if since >= before:
                 return

@@ -1,8 +1,10 @@
-"""The control information that the algorithms would have carried on the very traffic of a log.
+"""Compute how much control information each algorithm would have attached to the messages of a log.
 
-The models of `models/` are driven by the log: they send when it sends, and a copy arrives when the log delivers it;
-what its delivery condition does not let through yet is held back. Long logs go to the compiled algorithms
-(`long_costs`). A message to its own sender is left out, since not all of them have such.
+The log drives the algorithms: they send when it sends, a copy arrives when the log delivers it, and they hold it back
+until their delivery condition allows it. Messages to their own sender are ignored, as not all algorithms support them.
+Short logs use the Python models. Long logs become a `Schedule` for the compiled algorithms of the simulation studies,
+which are cross-checked against the models; there, copies that the log never delivers arrive last and do not count as
+held.
 """
 
 from __future__ import annotations
@@ -23,13 +25,13 @@ ALGORITHMS = ("ks", "rst", "ses", "jang")
 MOST_COPIES = 5000
 MOST_PROCESSES = 60
 MOST_CELLS = 3_000_000
-"""Copies times processes squared, which the time of the models grows with."""
+"""The limit on copies times processes squared, which determines the running time of the Python models."""
 
 
 def costs_of(judged: Judged, compiled: bool = False) -> dict[str, Any]:
-    """By algorithm: copies, units and bytes in all, the mean and the largest; null where the execution is too large.
+    """Return each algorithm's copies and the total, mean and maximum units and bytes; None if the log is too large.
 
-    `compiled` asks for the compiled algorithms also where the models would do.
+    `compiled` selects the compiled algorithms even where the Python models would be fast enough.
     """
     execution, paired, order = judged.execution, judged.paired, judged.order
     if execution is None or paired is None or order is None:
@@ -48,11 +50,11 @@ TOO_LARGE = "control information: not computed for so many processes, or so many
 
 
 Traffic = list[tuple[int, Message]]
-"""(the process of the event, the message that it sends or takes), processes from 1."""
+"""Events as (process, the message that it sends or receives), with processes numbered from 1."""
 
 
 def _traffic(execution: Execution, paired: Paired, order: Ordered) -> Traffic:
-    """The sends and deliveries in their order; messages are numbered for each sender from 1."""
+    """Return the sends and deliveries in order, with each sender's messages numbered from 1."""
     counts: dict[int, int] = {}
     messages: dict[int, Message] = {}
     traffic: Traffic = []
@@ -101,7 +103,7 @@ def _cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
 
 
 def _take(model: Model, state: Any, arrived: deque[Packet]) -> Any:
-    """Deliver whatever can be delivered of what has arrived."""
+    """Deliver every arrived packet that the model allows, and return the new state."""
     waiting = len(arrived)
     while waiting:
         packet = arrived.popleft()
@@ -115,5 +117,5 @@ def _take(model: Model, state: Any, arrived: deque[Packet]) -> Any:
 
 
 def _first(steps: Any) -> Any:
-    """The first of the steps of a model, whose default readings are deterministic; None while it waits."""
+    """Return the model's first step (its default readings are deterministic), or None if it waits."""
     return steps if steps is None or hasattr(steps, "state") else next(iter(steps), None)

@@ -1,9 +1,14 @@
-"""Compiled: a smallest crown of an execution that is not realisable with synchronous communication.
+"""Decide whether an execution is realisable with synchronous communication, and find a smallest crown if it is not.
 
-A crown is a cycle of messages M1 .. Mk in which the send of each causally precedes a delivery of the next. Two messages
-are the fewest; whether some two make a crown is decided in windows of the order, each of which holds all causality
-among its own events. Otherwise shortest cycles are searched in a bounded part, and a crown that is only found, not
-shown to be smallest, says so.
+A *crown* is a cycle of messages M1 .. Mk in which each send causally precedes a delivery of the next message. An
+execution is realisable exactly if it has no crown, that is, if "some event of M precedes some event of M' at the same
+process" is acyclic (Charron-Bost, Mattern and Tel: Synchronous, asynchronous, and causally ordered communication,
+Distributed Computing 9, 1996). Here a multicast and all its deliveries form one instant, and undelivered messages are
+ignored.
+
+The test removes each message once all its events are next at their processes; those that remain lie on or behind
+cycles. Crowns of two, the minimum, are sought in windows of the event order, each of which contains all causality among
+its events. Otherwise a bounded search looks for a shortest cycle, and the result says whether it is minimal.
 """
 
 from __future__ import annotations
@@ -22,13 +27,12 @@ from .tables import DELIVER, SEND
 WINDOW_CELLS = 16_000_000
 MOST_WINDOW = 200_000
 MOST_SEARCHED = 1500
-"""Messages among which a crown of three or more is searched."""
+"""The most messages to search for a crown of three or more."""
 
 
 class Crown(NamedTuple):
-    """`messages` in their order, `chains[i]` the messages of a chain from the send of the i-th to a delivery of the
-    next (none where both are at one process), which is the event `reached[i]`; `exact`: whether no crown has fewer
-    messages."""
+    """A crown. `messages` is the cycle. `chains[i]` is a causal chain from the send of message i to event `reached[i]`,
+    a delivery of the next message; it is empty if both are at one process. `exact`: no crown has fewer messages."""
 
     messages: tuple[int, ...]
     chains: tuple[tuple[int, ...], ...]
@@ -37,7 +41,7 @@ class Crown(NamedTuple):
 
 
 def smallest_crown(execution: Execution, paired: Paired, order: Ordered) -> Crown | None:
-    """None exactly if the execution is realisable with synchronous communication."""
+    """Return a smallest crown, or None exactly if the execution is realisable with synchronous communication."""
     stands, taken = stuck_messages(execution, paired, order)
     if (stands < 0).all():
         return None
@@ -55,7 +59,7 @@ def smallest_crown(execution: Execution, paired: Paired, order: Ordered) -> Crow
 def _to_delivery(
     execution: Execution, paired: Paired, order: Ordered, one: int, other: int
 ) -> tuple[tuple[int, ...], int]:
-    """A shortest chain from the send of one message to a delivery of another, and that delivery."""
+    """Return a shortest chain from the send of message `one` to a delivery of `other`, and that delivery."""
     best: tuple[tuple[int, ...], int] = ((), -1)
     for c in range(paired.copy_start[other], paired.copy_end[other]):
         event = int(paired.delivered[c])
@@ -66,7 +70,7 @@ def _to_delivery(
 
 
 def _two(execution: Execution, paired: Paired, order: Ordered) -> tuple[int, ...]:
-    """Two messages that make a crown, the first in the order within a window; or none."""
+    """Return the first two messages in a window that form a crown, or an empty tuple."""
     n = len(execution.processes)
     window = int(max(64, min(MOST_WINDOW, WINDOW_CELLS // n)))
     length = len(order.events)
@@ -84,8 +88,8 @@ def _two(execution: Execution, paired: Paired, order: Ordered) -> tuple[int, ...
 
 
 class Reach(NamedTuple):
-    """The messages sent among some events, numbered per process from 1, and what their deliveries know: known[i, q] of
-    the sends of q precede some delivery of the i-th."""
+    """The messages sent in a set of events, numbered from 1 for each sender. `known[i, q]` is the number of sends of
+    process q that causally precede some delivery of message i."""
 
     ids: Array
     sender: Array
@@ -94,7 +98,7 @@ class Reach(NamedTuple):
 
 
 def _reach(execution: Execution, paired: Paired, events: Array) -> Reach:
-    """Of the events `events`."""
+    """Compute the `SendPrecedence` of the messages that `events` send."""
     n, messages = len(execution.processes), execution.message[events[paired.role[events] == SEND]].astype(np.int64)
     local = np.full(len(execution.messages), -1, np.int32)
     local[messages] = np.arange(len(messages))
@@ -148,7 +152,7 @@ def _two_in(reach, start, sent, best, which):  # type: ignore[no-untyped-def]
 
 
 def _several(execution: Execution, paired: Paired, order: Ordered, taken: Array) -> tuple[tuple[int, ...], bool]:
-    """A shortest cycle among the first messages that are left; exact if these are all."""
+    """Return a shortest cycle among the first remaining messages, and whether the search covered them all."""
     left = np.nonzero((taken == 0) & (paired.send >= 0))[0]
     left = left[order.place[paired.send[left]] >= 0]
     left = left[np.argsort(order.place[paired.send[left]], kind="stable")]
@@ -169,7 +173,7 @@ def _several(execution: Execution, paired: Paired, order: Ordered, taken: Array)
 
 @kernel
 def _shortest(reach, parent, depth, queue, shortest):  # type: ignore[no-untyped-def]
-    """Put a shortest cycle into `shortest`, by a breadth-first search from every message; returns its length, or 0."""
+    """Write a shortest cycle into `shortest`, by breadth-first search from each message; return its length or 0."""
     ids, sender, number, known = reach
     count, length = len(ids), 0
     for root in range(count):
@@ -200,7 +204,7 @@ def _shortest(reach, parent, depth, queue, shortest):  # type: ignore[no-untyped
 
 
 def _walked(execution: Execution, paired: Paired, order: Ordered, stands: Array, taken: Array) -> tuple[int, ...]:
-    """Some crown: from a message that is left to one that stands before it at a process, until one comes again."""
+    """Return some crown: go from each remaining message to one that blocks it at a process, until one repeats."""
     current = int(execution.message[int(stands[stands >= 0][0])])
     path: list[int] = []
     while current not in path:
@@ -220,7 +224,7 @@ def _walked(execution: Execution, paired: Paired, order: Ordered, stands: Array,
 
 
 def _between(execution: Execution, paired: Paired, order: Ordered, message: int) -> tuple[int, int]:
-    """A message to its own sender, and one with an event between its send and that delivery."""
+    """Return a message to its own sender, and another message with an event between its send and its delivery."""
     process = execution.process[paired.send[message]]
     for e in range(int(paired.send[message]) + 1, execution.events):
         other = int(execution.message[e])

@@ -13,8 +13,8 @@ from .pairing import by_process
 
 
 class Delays(NamedTuple):
-    """By early copy, in the order of `Judged.early`: the delivery that it should have waited for (an event, or -1 where
-    that is never delivered), the events of the process in between, the time (NaN where the log does not say)."""
+    """How long each copy in `Analysis.early` should have waited. `until`: the delivery to wait for (an event, or -1 if
+    it never happens). `events`: the process's events in between. `time`: the duration, NaN if unknown."""
 
     until: Array
     events: Array
@@ -22,7 +22,7 @@ class Delays(NamedTuple):
 
 
 def delays_of(judged: Judged) -> Delays:
-    """The delays of the copies that were delivered too early."""
+    """Return how long each early copy would have been held back until all its predecessors were delivered."""
     execution, paired, held = judged.execution, judged.paired, judged.held
     if execution is None or paired is None or held is None or not len(judged.early):
         nothing = np.zeros(0, np.int64)
@@ -37,7 +37,7 @@ def delays_of(judged: Judged) -> Delays:
 
 
 def summary(judged: Judged, delays: Delays) -> dict[str, Any]:
-    """The figures of `delays` in the JSON."""
+    """Return the `delays` field of an execution's JSON document."""
     late = delays.events[delays.events >= 0]
     time = delays.time[np.isfinite(delays.time)]
     return {

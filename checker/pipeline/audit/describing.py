@@ -1,4 +1,7 @@
-"""What was found in an execution, as JSON and as rows: the numbers of `judging` with the names and lines of the log."""
+"""Convert the analysis of an execution into its JSON document and table rows, using the log's names and line numbers.
+
+The document includes the delay that holding back each early delivery would have caused.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,7 @@ CLOCKS_ONLY = (
 
 
 class Describer:
-    """Turns what was judged into what is written, for one execution; `files` are the names of the logs."""
+    """Builds the JSON document and table rows of one analysed execution. `files` are the names of the logs."""
 
     def __init__(self, judged: Judged, files: Sequence[str]) -> None:
         self.judged = judged
@@ -33,7 +36,7 @@ class Describer:
         self.delays: Delays = delays_of(judged)
 
     def document(self, long: bool = False) -> dict[str, Any]:
-        """One of the `executions` of precede-audit (`checker.formats.audit`)."""
+        """Return one entry of `executions` in the precede-audit JSON format (`checker.formats.audit`)."""
         judged = self.judged
         costs = costs_of(judged, long)
         notes = [CLOCKS_ONLY] if judged.by_clocks else list(judged.notes)
@@ -84,11 +87,11 @@ class Describer:
         }
 
     def problems(self) -> list[dict[str, Any]]:
-        """The rows of PROBLEMS, without the name of the execution."""
+        """Return the rows of the `PROBLEMS` table, without the execution's name."""
         return [self._problem(problem) for problem in self.judged.problems]
 
     def violations(self, most: int = MOST_VIOLATIONS) -> list[dict[str, Any]]:
-        """The rows of VIOLATIONS, without the name of the execution."""
+        """Return at most `limit` rows of the `VIOLATIONS` table, without the execution's name."""
         execution, paired = self.judged.execution, self.judged.paired
         if execution is None or paired is None:
             return []
@@ -125,7 +128,7 @@ class Describer:
         }
 
     def pair(self, pair: Pair | None) -> dict[str, Any] | None:
-        """A violating pair with its events and its chain, as precede-audit has it."""
+        """Return a violating pair, with its events and causal chain, in the precede-audit format."""
         execution, paired = self.judged.execution, self.judged.paired
         if pair is None or execution is None or paired is None:
             return None
@@ -148,7 +151,7 @@ class Describer:
         }
 
     def _chain(self, messages: Sequence[int], last: int) -> list[dict[str, Any]]:
-        """The messages of a chain to event `last`, each with its send and the delivery that passes it on."""
+        """Describe a chain that ends at event `last`: each message with its send and the delivery that continues it."""
         execution, paired = self.judged.execution, self.judged.paired
         assert execution is not None and paired is not None
         found = []
@@ -184,7 +187,7 @@ class Describer:
 
 
 def violation_sentence(pair: dict[str, Any]) -> str:
-    """A pair of `Describer.pair` in words."""
+    """Return a sentence that explains a result of `DocumentBuilder.describe_pair`."""
     early, late = _named("message", pair["early"]), _named("message", pair["late"])
     sender = _named("process", pair["early_sent"]["process"])
     chain = [_named("message", link["message"]) for link in pair["chain"]]
@@ -201,12 +204,12 @@ def violation_sentence(pair: dict[str, Any]) -> str:
 
 
 def _named(noun: str, name: str) -> str:
-    """A name of the log; a bare number gets its noun, so that process 2 and message 2 can be told apart."""
+    """Shorten a name from the log. Prefix a bare number with `noun`, to tell process 2 from message 2."""
     return f"{noun} {short(name)}" if name.isdecimal() else short(name)
 
 
 def events_of_log(execution: Execution) -> int:
-    """Events of the log itself: one that both delivers and sends is one."""
+    """Count the events as the log has them: an event that both delivers and sends counts once."""
     if execution.source is None:
         return execution.events
     return len(set(execution.source.tolist()))

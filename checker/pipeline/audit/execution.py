@@ -1,4 +1,4 @@
-"""One execution as arrays of integers: no Python object for an event, whatever its size."""
+"""One execution (a recorded run of a system) as a struct of arrays, with no Python object per event."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ Array = np.ndarray[Any, Any]
 
 @dataclass(frozen=True)
 class Execution:
-    """The events of one execution, each process's in their order. Names are looked up by number.
+    """The events of one execution, each process's in program order. `processes` and `messages` map numbers to names.
 
-    `process`, `kind` (as in `tables`), `message` (-1 for none), `file`, `line` and `time` (NaN for unknown) have an
-    entry for each event. The destinations of a send e are `dest[dest_start[e]:dest_start[e + 1]]` where `known[e]`;
-    elsewhere the log does not say and they are the processes that deliver. `source` is the row of the log that an event
-    was read from, for its `text`.
+    `process`, `kind` (see `tables`), `message` (-1: none), `file`, `line` and `time` (NaN: unknown) have one entry per
+    event. If `known[e]`, send e has the destinations `dest[dest_start[e]:dest_start[e + 1]]`; otherwise the log omits
+    them, and they are the processes that deliver the message. `source` maps an event to its log row, which indexes
+    `text`.
     """
 
     name: str
@@ -39,19 +39,19 @@ class Execution:
 
     @property
     def events(self) -> int:
-        """How many there are."""
+        """The number of events."""
         return len(self.process)
 
     def process_name(self, number: int) -> str:
-        """The name of a process."""
+        """Return the name that the log uses for a process."""
         return str(self.processes[number].as_py())
 
     def message_name(self, number: int) -> str:
-        """The id of a message."""
+        """Return the id that the log uses for a message."""
         return str(self.messages[number].as_py())
 
     def text_of(self, event: int) -> str | None:
-        """What the log says of an event."""
+        """Return the log's text for an event, or None."""
         if self.text is None:
             return None
         row = event if self.source is None else int(self.source[event])
@@ -60,7 +60,7 @@ class Execution:
 
 
 def from_table(name: str, table: pa.Table) -> Execution:
-    """The execution of a table of EVENTS with message ids, in the order of its rows."""
+    """Build an execution from an `EVENTS` table with message ids, keeping the order of the rows."""
     lists = table["destinations"].combine_chunks()
     lists = pa.concat_arrays(lists.chunks) if isinstance(lists, pa.ChunkedArray) else lists
     lengths = pc.fill_null(pc.list_value_length(lists), 0).to_numpy(zero_copy_only=False)
@@ -77,7 +77,7 @@ def from_table(name: str, table: pa.Table) -> Execution:
         process=numbers[: table.num_rows],
         kind=np.array(
             _joined(table["kind"]).to_numpy(zero_copy_only=False)
-        ),  # a copy: kernels take what can be written
+        ),  # a copy, because kernels need writable arrays
         message=message,
         dest_start=starts,
         dest=numbers[table.num_rows :],
@@ -95,7 +95,7 @@ def _joined(column: pa.ChunkedArray) -> pa.Array:
 
 
 def _numbered(names: pa.Array) -> tuple[pa.Array, Array]:
-    """The different names, in the order in which they come, and the number of each entry; -1 for null."""
+    """Return the distinct names in order of first occurrence, and each entry's index among them (-1 for null)."""
     encoded = names.dictionary_encode()
     numbers = np.array(pc.fill_null(encoded.indices, -1).to_numpy(zero_copy_only=False), np.int32)
     return encoded.dictionary, numbers

@@ -1,6 +1,6 @@
-"""An execution as a log for ShiViz, with the vector clocks that its messages give, whatever the log itself had.
+"""Export an execution as a log for the ShiViz visualiser, with vector clocks recomputed from its messages.
 
-Its first line is the expression that reads it, its second the delimiter (none), which is what ShiViz wants of a log.
+As ShiViz requires, the first line is the regular expression that parses the log, and the second the delimiter (empty).
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ LONGEST = 300
 
 
 def shiviz_log(judged: Judged) -> str | None:
-    """The log; None for an execution that is too long for ShiViz, or without usable events."""
+    """Return the ShiViz log, or None if the execution is too long for ShiViz or has no usable events."""
     execution, paired, order = judged.execution, judged.paired, judged.order
     if execution is None or paired is None or order is None:
         return None
@@ -52,7 +52,7 @@ def shiviz_log(judged: Judged) -> str | None:
 
 
 def _hosts(names: list[str]) -> list[str]:
-    """Names without spaces, quotes and braces, all different."""
+    """Return distinct host names without spaces, quotes or braces."""
     found: list[str] = []
     for name in names:
         host = re.sub(r"[^\w.:@/+-]", "_", short(name), flags=re.ASCII) or "_"

@@ -1,13 +1,12 @@
-"""Logs whose violations are known: causally ordered traffic with planted exceptions, of any size, without a loop over
-events.
+"""Generate test logs of any size: causally ordered traffic with known, planted violations (vectorised with NumPy).
 
-    python -m precede.checker.pipeline.audit.generating FILE --events 1000000 --violations 100
+    python -m precede.checker.pipeline.audit.log_generator FILE --events 1000000 --violations 100
 
-Every message to d takes the same time, so that what is sent later comes later and causal order holds. A planted
-violation exchanges two deliveries that follow each other at a process, the second of a message that causally follows
-the first: of the same sender (FIFO is violated too), or sent by a process after it delivered a copy of the first. So
-each makes exactly one delivery too early. FILE.planted holds them as JSON lines: early, late, process, fifo, line (of
-the early delivery). Sends have numbers as processes and texts "s.k" as ids; each execution has its own processes.
+All messages to one destination take the same time, so causal order holds. A planted violation swaps two consecutive
+deliveries at a process, where the second message causally follows the first: it has the same sender (which violates
+FIFO too), or its sender had delivered a copy of the first. Each swap thus makes exactly one delivery too early.
+FILE.planted lists them as JSON lines: early, late, process, fifo, line (of the early delivery). Processes are numbers,
+message ids have the form "sender.number", and each execution has its own processes.
 """
 
 from __future__ import annotations
@@ -26,16 +25,16 @@ from .execution import Array
 from .tables import DELIVER, KINDS, OTHER, SEND
 
 PAUSE = 8.0
-"""The mean time between sends of one process; a message is under way for 0.1 to 1."""
+"""The mean time between two sends of a process. A message is in transit for 0.1 to 1 time units."""
 
 
 Planted = tuple[int, int, int, bool, int]
-"""(early, late, process, fifo, event of the early delivery), the messages by number."""
+"""(early message, late message, process, whether FIFO is violated, event of the early delivery)."""
 
 
 class Traffic(NamedTuple):
-    """Events in their order: `kind` as in `tables`, `message` (-1 for none), `time`; by message: `sender`, `number`,
-    `dests` (one column for each destination, -1 for none)."""
+    """A generated execution. Per event, in order: `process`, `kind` (see `tables`), `message` (-1: none), `time`. Per
+    message: `sender`, `number`, `dests` (one column per destination, -1: none)."""
 
     process: Array
     kind: Array
@@ -48,7 +47,7 @@ class Traffic(NamedTuple):
 
 
 def traffic(events: int, processes: int, most_dests: int, violations: int, seed: int) -> Traffic:
-    """About so many events of one execution, with at most so many planted violations."""
+    """Generate one execution with about `events` events and at most `violations` planted violations."""
     random = np.random.default_rng(seed)
     per_message = 1 + (1 + most_dests) / 2 + 0.2
     count = max(1, int(events / per_message))
@@ -70,7 +69,7 @@ def traffic(events: int, processes: int, most_dests: int, violations: int, seed:
 
 
 def _dests(random: np.random.Generator, sender: Array, processes: int, most: int) -> Array:
-    """For each message 1 to `most` different destinations, its sender not among them: steps around the circle."""
+    """Draw 1 to `max_dests` distinct destinations for each message, as non-zero offsets from its sender."""
     most = min(most, processes - 1)
     steps = np.sort(random.integers(1, processes - most + 1, (len(sender), most)), axis=1) + np.arange(most)
     dests = (sender[:, None] + steps) % processes
@@ -79,7 +78,7 @@ def _dests(random: np.random.Generator, sender: Array, processes: int, most: int
 
 
 def _numbers(sender: Array, processes: int) -> Array:
-    """The number of each message among those of its sender, from 1."""
+    """Number each sender's messages from 1."""
     order = np.argsort(sender, kind="stable")
     starts = np.searchsorted(sender[order], np.arange(processes))
     numbers = np.empty(len(sender), np.int64)
@@ -91,7 +90,7 @@ def _plant(
     random: np.random.Generator, process: Array, kind: Array, message: Array, time: Array, sender: Array, sent: Array,
     dests: Array, delay: Array, wanted: int,
 ) -> list[Planted]:  # fmt: skip
-    """Exchange deliveries, in place, that follow each other at their process and are apart from one another."""
+    """Swap pairs of consecutive deliveries at a process, in place. No message takes part in two swaps."""
     at = np.nonzero(kind == DELIVER)[0]
     at = at[np.argsort(process[at], kind="stable")]
     one, two = at[:-1], at[1:]
@@ -121,7 +120,7 @@ def _plant(
 
 
 def as_table(made: Traffic, execution: str | None) -> pa.Table:
-    """The traffic as a table with the fields of a log."""
+    """Convert the traffic to an Arrow table with the fields of a log."""
     ids = pc.binary_join_element_wise(
         pa.array(made.sender).cast(pa.string()), pa.array(made.number).cast(pa.string()), "."
     )
@@ -143,7 +142,7 @@ def as_table(made: Traffic, execution: str | None) -> pa.Table:
 
 
 def as_lines(table: pa.Table) -> bytes:
-    """The same as newline-delimited JSON."""
+    """Convert a result of `to_table` to newline-delimited JSON."""
     text = {name: table[name].cast(pa.string()) for name in ("process", "time")}
     lists = table["destinations"].combine_chunks()
     joined = pc.binary_join(lists.cast(pa.list_(pa.string())), ",")
@@ -163,7 +162,7 @@ def _optional(before: str, column: Any, after: str) -> Any:
 
 
 def write_log(path: Path, made: Traffic, execution: str | None = None, append: bool = False) -> None:
-    """Write a log: Parquet if its name ends so, otherwise JSON lines; and what is planted beside it."""
+    """Write the log (Parquet if `path` ends in .parquet, otherwise JSON lines), and its violations beside it."""
     table = as_table(made, execution)
     lines_before = 0
     if path.suffix == ".parquet":

@@ -1,8 +1,8 @@
-"""Compiled: which deliveries came too early for causal order and for FIFO, and until when they should have waited.
+"""Find the deliveries that came too early for causal or FIFO order, and the delivery that each should have waited for.
 
-A copy of M' to d is too early when, at d, some message to d that was sent in the past of M' is delivered after it.
-Every process carries, for each d, the largest position at d of a message to d in its past; a message takes that along.
-So a copy costs one comparison, an event of a send or delivery one vector, and no past is ever stored.
+A copy of M' to d is too early if d later delivers a message that was sent in the causal past of M'. Each process keeps
+a vector: for each d, the latest delivery position at d of any message to d in its past. Messages carry this vector. So
+a copy costs one comparison, a send or delivery one vector operation, and no causal past is ever stored.
 """
 
 from __future__ import annotations
@@ -18,21 +18,22 @@ from .tables import DELIVER, SEND
 
 NEVER = 2**31 - 1
 MOST_BYTES = 2 * 2**30
-"""For the vectors of messages in transit."""
+"""The memory limit for the vectors of messages in transit."""
 
 
 class Held(NamedTuple):
-    """By copy: the position, at its destination, of the last delivery that should have come before it; -1 where all
-    came before. `fifo` is the same for messages of the same sender to the same destination only."""
+    """For each copy, the position at its destination of the last delivery that should have preceded it, or -1 if it was
+    not early. `causal` considers all messages; `fifo` only those with the same sender and destination."""
 
     causal: Array
     fifo: Array
 
 
 def held_back(execution: Execution, paired: Paired, order: Ordered, undelivered: bool = False) -> Held | None:
-    """Judge every delivered copy; `undelivered` asks instead for overtaken copies that are never delivered (`NEVER`).
+    """Check every delivered copy. With `undelivered`, find instead those that overtook a copy never delivered
+    (`NEVER`).
 
-    None where the vectors of the messages in transit would take more than `MOST_BYTES`.
+    Return None if the vectors of the messages in transit would need more than `MAX_BYTES`.
     """
     p, n = paired, len(execution.processes)
     most = max(64, MOST_BYTES // (4 * n))
@@ -60,7 +61,7 @@ def _hold(  # type: ignore[no-untyped-def]
     begin, order, place, process, message, role, position, copy_start, copy_end, to, delivered, undelivered, latest,
     channel, held, slot, left, carried, free, top,
 ):  # fmt: skip
-    """Go on from a place in the order, until its end or until there is no room for another message; returns where."""
+    """Process events from index `begin` until the end, or until no vector slot is free; return the index reached."""
     n = len(latest)
     for i in range(begin, len(order)):
         e = order[i]

@@ -1,4 +1,4 @@
-"""Which lines of an execution speak of the same message, and which processes its destinations mean."""
+"""Resolve ambiguous names in a log: which lines refer to the same message, and which processes a destination means."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from .tables import OTHER, SEND, short
 
 EVERYBODY = ("*", "all", "everyone", "everybody", "broadcast", "others")
 MOST_COMPARED = 1_000_000
-"""Pairs of a destination and a process whose names are compared."""
+"""The most (destination, process) pairs whose names are compared."""
 
 
 def execution_of(name: str, table: pa.Table, notes: list[str]) -> Execution:
-    """The execution of EVENTS with message ids; `notes` gets a sentence for each way in which ids were interpreted."""
+    """Build an execution from `EVENTS` rows with message ids. Append a note for each reinterpretation of the ids."""
     table = _with_channels(_with_processes(table, notes))
     execution = from_table(name, table)
     if np.bincount(execution.message[execution.kind == SEND]).max(initial=0) > 1:
@@ -36,14 +36,14 @@ def execution_of(name: str, table: pa.Table, notes: list[str]) -> Execution:
 
 
 def with_column(table: pa.Table, name: str, column: pa.Array | pa.ChunkedArray) -> pa.Table:
-    """The table with other values in a column."""
+    """Return the table with new values in column `name`."""
     return table.set_column(table.schema.get_field_index(name), table.schema.field(name), column)
 
 
 def meant_by(name: str, processes: Collection[str]) -> list[str] | None:
-    """The processes that a destination or sender stands for; None for everybody.
+    """Return the processes that a destination or sender name refers to, or None if it means all processes.
 
-    "b c" are b and c, and "Billing" is the container shop-billing-1 if no other process has that word in its name.
+    "b c" means b and c. "Billing" means the container shop-billing-1 if no other process name contains that word.
     """
     if name in processes:
         return [name]
@@ -58,7 +58,7 @@ def meant_by(name: str, processes: Collection[str]) -> list[str] | None:
 
 
 def _with_processes(table: pa.Table, notes: list[str]) -> pa.Table:
-    """The table with the names of processes as its destinations."""
+    """Return the table with each destination replaced by the processes that it refers to."""
     processes = set(pc.unique(table["process"]).to_pylist())
     named = pc.unique(pc.list_flatten(table["destinations"])).to_pylist()
     strange = [name for name in named if name not in processes][: MOST_COMPARED // len(processes)]
@@ -79,7 +79,7 @@ def _with_processes(table: pa.Table, notes: list[str]) -> pa.Table:
 
 
 def _with_channels(table: pa.Table) -> pa.Table:
-    """Ids with their topics, "orders 17", unless the ids are unique and receivers call the channels otherwise."""
+    """Prefix ids with their topic ("orders 17"), unless the ids are unique and receivers name topics differently."""
     if table["channel"].null_count == table.num_rows:
         return table
     is_send, bare = pc.equal(table["kind"], SEND), table["message"]
@@ -96,7 +96,7 @@ def _all_have(table: pa.Table, name: str) -> bool:
 
 
 def _qualified(execution: Execution, form: str, process: Array) -> Execution:
-    """Each event's id with its entry of `process`, unless that is -1: "a#1" in the form "from", else "1 to b"."""
+    """Add each event's entry of `process` (unless -1) to its id: "a#1" if `form` is "from", otherwise "1 to b"."""
     ids = execution.messages.take(pa.array(execution.message, mask=execution.message < 0))
     names = execution.processes.take(pa.array(process, mask=process < 0))
     parts = (names, ids, "#") if form == "from" else (ids, names, " to ")
@@ -107,7 +107,7 @@ def _qualified(execution: Execution, form: str, process: Array) -> Execution:
 
 
 def _by_sender(e: Execution, senders: pa.ChunkedArray, notes: list[str]) -> Execution:
-    """Where several processes send the same id, the sender that a receipt names tells the messages apart."""
+    """If several processes send the same id, tell the messages apart by the sender that each receipt names."""
     is_send = e.kind == SEND
     one_sender = np.full(len(e.messages), -1, np.int32)
     one_sender[e.message[is_send]] = e.process[is_send]
@@ -126,9 +126,9 @@ def _by_sender(e: Execution, senders: pa.ChunkedArray, notes: list[str]) -> Exec
 
 
 def _by_destination(e: Execution, notes: list[str]) -> Execution:
-    """Where a sender counts for each destination apart, the same number to two destinations is two messages.
+    """If a sender numbers its messages per destination, treat one number to two destinations as two messages.
 
-    The sign is a number that comes back for another destination after the sender has sent other numbers.
+    The evidence for this is a number that recurs for another destination after the sender has sent other numbers.
     """
     sends = np.flatnonzero(e.kind == SEND)
     are_numbers = pc.all(pc.match_substring_regex(e.messages, r"(^|#)\d+$")).as_py()
@@ -145,7 +145,7 @@ def _by_destination(e: Execution, notes: list[str]) -> Execution:
 
 
 def _merged(e: Execution, notes: list[str]) -> Execution:
-    """Lines with which one process sends one id to further destinations become part of the first such line."""
+    """Merge the lines in which one process sends the same id to several destinations into a single send."""
     sends = np.flatnonzero(e.kind == SEND)
     _, places, inverse = np.unique(e.message[sends], return_index=True, return_inverse=True)
     first = np.arange(e.events)

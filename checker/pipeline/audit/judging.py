@@ -1,9 +1,9 @@
-"""The verdict on one execution: well-formed or not, and its class.
+"""Analyse one execution: check that it is well-formed, and find the strongest ordering that it satisfies.
 
-The classes, each within the next, of the messages of which the log has the send: `synchronous` (realisable with
-synchronous communication, `synchrony`), `causal` (a message that is delivered at d comes there after every message to d
-that was sent in its past), `fifo` (the same for messages of one sender to d), `none`. A multicast is one send with a
-delivery at each destination.
+The verdict covers the messages whose send is in the log. From strongest to weakest: `synchronous` (realisable with
+synchronous communication, see `crowns`), `causal` (d delivers a message only after every message to d that was sent in
+its causal past), `fifo` (the same for messages from one sender to d), `none`. A multicast is one send with a delivery
+at each destination.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ PROBLEM_CODES = {
     "ahead-of-owner": "clocks know events that their processes have not logged; is a log cut short?",
     "clocks-disagree": "clocks contradict each other; are the logs of different runs?",
 }
-"""What each problem means and what to do about it. Causes stand before their usual consequences."""
+"""The explanation and remedy for each problem code. Causes are listed before their usual consequences."""
 FAULTS = {
     SENT_TWICE: ("sent-twice", "message {} is sent again (first in line {})"),
     NEVER_SENT: ("never-sent", "message {} is delivered or received, and never sent"),
@@ -74,20 +74,20 @@ FAULTS = {
 }
 MOST_PROCESSES = 4096
 LISTED = 100
-"""Problems of one kind that are listed; all are counted."""
+"""The most problems to list for one code. All problems are counted."""
 
 
 @dataclass
 class Judged:
-    """What is known of an execution; `early` are its copies that were delivered too early, in order of delivery."""
+    """All findings about one execution. `early` lists the copies that were delivered too early, in delivery order."""
 
     name: str
     verdict: str
     problems: list[Problem] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
-    """Problems by code."""
+    """The number of problems with each code."""
     untold: Counter[str] = field(default_factory=Counter)
-    """What clocks did not tell, by what it is."""
+    """How often the vector clocks left messages unclear, by cause."""
     execution: Execution | None = None
     paired: Paired | None = None
     order: Ordered | None = None
@@ -102,7 +102,7 @@ class Judged:
     notes: list[str] = field(default_factory=list)
 
     def report(self, problems: list[Problem]) -> None:
-        """Count problems, and list the first of each kind."""
+        """Count the problems, and list the first `MAX_LISTED` of each code."""
         for problem in problems:
             self.counts[problem.code] += 1
             if self.counts[problem.code] <= LISTED:
@@ -110,9 +110,9 @@ class Judged:
 
 
 def judge(name: str, table: pa.Table, words: Words | None = None, order: str | None = None) -> Judged:
-    """Judge the EVENTS of one execution, which are in the order of their files and lines.
+    """Analyse the `EVENTS` rows of one execution, which must be sorted by file and line.
 
-    `order` is that of the events of a process: "lines", "time", or None for lines with a check against the times.
+    `order` says how to order each process's events: "lines", "time", or None for lines, cross-checked with the times.
     """
     judged = Judged(name, "incomplete")
     kinds = table["kind"].to_numpy()
@@ -142,7 +142,7 @@ def judge(name: str, table: pa.Table, words: Words | None = None, order: str | N
 
 
 def _execution(judged: Judged, table: pa.Table, words: Words) -> Execution | None:
-    """The messages by their ids, or else by the clocks."""
+    """Build the execution from message ids if the log has them, otherwise from its vector clocks."""
     if table["clock"].null_count < table.num_rows:
         has_ids = table["message"].null_count < table.num_rows
         clocked = table.filter(pc.is_valid(table["clock"]))
@@ -168,7 +168,7 @@ def _report_rows(judged: Judged, table: pa.Table, code: str, text: str) -> None:
 
 
 def _report_wordless(judged: Judged, table: pa.Table, words: Words) -> None:
-    """Report events without a kind that speak of a message which is sent: by their id, or with a verb in their text."""
+    """Report events without a kind that mention a sent message, either as their id or in a text with a verb."""
     has_none = np.asarray(pc.and_(pc.is_null(table["word"]), pc.is_null(table["clock"])))
     wordless = table.filter(has_none & np.isin(table["kind"].to_numpy(), (OTHER, UNCLEAR)))
     if not wordless.num_rows:
@@ -183,21 +183,21 @@ def _report_wordless(judged: Judged, table: pa.Table, words: Words) -> None:
 
 
 def _without_unclear(table: pa.Table) -> pa.Table:
-    """Events without a known word count as other events."""
+    """Return the table with `UNCLEAR` events (those without a known verb) turned into `OTHER` events."""
     is_unclear = pc.equal(table["kind"], UNCLEAR)
     table = with_column(table, "message", pc.if_else(is_unclear, None, table["message"]))
     return with_column(table, "kind", pc.if_else(is_unclear, pa.scalar(OTHER, pa.int8()), table["kind"]))
 
 
 def _by_time(table: pa.Table) -> pa.Table:
-    """The events by their times. Equal times keep their order, or reverse it in a log that has the newest first."""
+    """Sort the events by time. Ties keep their order, or reverse it if the log lists the newest event first."""
     times = pc.fill_null(pc.fill_null_forward(table["time"]), -1e300).to_numpy()
     direction = -1 if len(times) and times[0] > times[-1] and (np.diff(times) <= 0).all() else 1
     return table.take(np.lexsort((direction * np.arange(len(times)), times)))
 
 
 def _compare_with_times(judged: Judged, execution: Execution, table: pa.Table) -> None:
-    """Report a process whose times go backwards, if the order of the times gives another answer."""
+    """Report a process whose timestamps go backwards, if ordering by time would change the result."""
     events = by_process(execution.process, len(execution.processes))[1]
     events = events[((execution.kind != OTHER) & np.isfinite(execution.time))[events]]
     back = events[1:][(np.diff(execution.time[events]) < 0) & (np.diff(execution.process[events]) == 0)]
@@ -218,7 +218,7 @@ def _compare_with_times(judged: Judged, execution: Execution, table: pa.Table) -
 
 
 def _report_spellings(judged: Judged, execution: Execution) -> None:
-    """Report processes such as Mail and mail: a process that is split in two hides its violations."""
+    """Report process names such as Mail and mail: splitting one process in two would hide its violations."""
     spelt: dict[str, str] = {}
     for p, name in enumerate(execution.processes.to_pylist()):
         if (first := spelt.setdefault(name.lower(), name)) != name:
@@ -228,6 +228,7 @@ def _report_spellings(judged: Judged, execution: Execution) -> None:
 
 
 def _classify(judged: Judged, execution: Execution) -> None:
+    """Fill in the verdict of `analysis`, with the early deliveries, the smallest violating pairs and a crown."""
     paired = judged.paired = pair(execution)
     order = judged.order = ordered(execution, paired)
     _report_faults(judged, execution, paired)

@@ -17,17 +17,17 @@ from .pairing import Ordered, Paired
 
 MOST_PROCESSES = 256
 MOST_CELLS = 5_000_000_000
-"""Copies times processes squared, which the time of the kernels grows with."""
+"""The limit on copies times processes squared, which determines the running time of the kernels."""
 THREADS = 2
-"""The kernels run without the interpreter's lock."""
+"""Threads run in parallel here, because the kernels release the GIL."""
 MOST_IN_TRANSIT = 100_000_000
-"""Messages in transit at once times processes squared, which their memory grows with."""
+"""The limit on messages in transit times processes squared, which determines the kernels' memory."""
 
 
 def long_costs(
     execution: Execution, paired: Paired, order: Ordered, algorithms: tuple[str, ...]
 ) -> dict[str, Any] | None:
-    """By algorithm as `costs.costs_of`; None where the execution is too large for these too."""
+    """Like `compute_costs`, with the compiled algorithms. Return None if the execution is too large even for them."""
     n = len(execution.processes)
     if n > MOST_PROCESSES:
         return None
@@ -42,7 +42,7 @@ def long_costs(
 
 
 def _cost(name: str, schedule: Any, is_real: Any) -> dict[str, Any] | None:
-    """The figures of one algorithm; None where it does not come to its end."""
+    """Return the costs of one compiled algorithm, or None if its simulation fails."""
     from ..study.kernels import simulate
 
     try:
@@ -63,7 +63,7 @@ def _cost(name: str, schedule: Any, is_real: Any) -> dict[str, Any] | None:
 
 
 def _schedule(execution: Execution, paired: Paired, order: Ordered) -> tuple[Any, Any]:
-    """The schedule, and which of its copies the log delivers."""
+    """Return the log as a simulation schedule, with event ranks as times, and a mask of the copies it delivers."""
     from ..study.workload import Schedule
 
     n = len(execution.processes)

@@ -1,7 +1,7 @@
-"""Causal order judged event by event, with memory for a fixed number of messages.
+"""An online monitor of causal order: it checks one event at a time and remembers a bounded number of messages.
 
-Each process counts the sends of every process in its causal past. If a send names its destinations, a violation shows
-when the early message is delivered. Otherwise it shows when the overtaken one is.
+Each process keeps a vector clock that counts the sends in its causal past. If a send names its destinations, the
+monitor detects a violation when the early message is delivered; otherwise, when the overtaken message is delivered.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ MOST_PROCESSES = 256
 
 
 class Event(NamedTuple):
-    """A send or a delivery, with the columns of EVENTS that have these names."""
+    """A send or a delivery. The fields are the `EVENTS` columns of the same names."""
 
     line: int
     process: str
@@ -33,14 +33,14 @@ class Event(NamedTuple):
 
     @property
     def name(self) -> str:
-        """The message with its topic, and with its sender if its id is a bare number."""
+        """The message id for display: with its topic, or with its sender if the id is a bare number."""
         sender = self.process if self.kind == SEND else self.sender
         name = f"{sender}#{self.message}" if sender and self.message.isdigit() else self.message
         return short(f"{self.channel} {self.message}" if self.channel else name)
 
 
 class Finding(NamedTuple):
-    """A violation, or a problem that keeps an event from being judged."""
+    """A violation, or a problem that prevents the monitor from checking an event."""
 
     is_violation: bool
     line: int
@@ -62,13 +62,13 @@ class _Process:
     past: array[int]
     addressed_as: set[str]
     waiting: deque[Event] = field(default_factory=deque)
-    """Its events from a delivery on whose send has not been read yet."""
+    """The process's unchecked events, starting at a delivery whose send has not been read yet."""
     newest: dict[int, tuple[_Sent, int]] = field(default_factory=dict)
-    """For each sender, the delivered message that knew most of its sends, and the line of that delivery."""
+    """For each sender, the delivered message whose past has most of that sender's sends, and the delivery's line."""
 
 
 class Monitor:
-    """One execution. It remembers the last `window` messages, and lets as many events wait for their sends."""
+    """Monitors one execution. It remembers the last `window` messages, and lets as many events wait for their sends."""
 
     def __init__(self, window: int, verb: str = "delivered") -> None:
         self.window, self.verb = window, verb
@@ -77,10 +77,10 @@ class Monitor:
         self.recent: deque[_Sent] = deque()
         self.by_id: dict[str, list[_Sent]] = {}
         self.due: dict[str, dict[int, OrderedDict[_Sent, None]]] = {}
-        """By destination and sender the undelivered messages, the oldest first."""
+        """The undelivered messages by destination and sender, oldest first."""
 
     def take(self, event: Event) -> Iterator[Finding]:
-        """Judge the next event of its process. Raises EnvironmentProblem beyond `MOST_PROCESSES`."""
+        """Check the next event of its process and yield findings. Raises EnvironmentProblem beyond `MAX_PROCESSES`."""
         if event.process not in self.processes:
             if len(self.processes) == MOST_PROCESSES:
                 raise EnvironmentProblem(f"line {event.line:,}: --follow judges at most {MOST_PROCESSES} processes")
@@ -95,7 +95,7 @@ class Monitor:
             yield from self.give_up(min(p.waiting[0].line for p in self.processes.values() if p.waiting))
 
     def give_up(self, line: int) -> Iterator[Finding]:
-        """Stop waiting for the sends of deliveries up to this line."""
+        """Report and drop the deliveries up to `line` that still wait for their sends."""
         while self.waiting:
             process = min((p for p in self.processes.values() if p.waiting), key=lambda p: p.waiting[0].line)
             if process.waiting[0].line > line:
@@ -118,7 +118,7 @@ class Monitor:
                     ]
 
     def _sends_of(self, event: Event) -> list[_Sent]:
-        """The sends that a delivery can belong to."""
+        """Return the sends that a delivery may belong to."""
         found = self.by_id.get(event.message, [])
         if event.channel and (len(found) > 1 or event.message.isdigit()):
             found = [sent for sent in found if sent.event.channel in (event.channel, None)]
@@ -167,7 +167,7 @@ class Monitor:
             yield Finding(False, sent.event.line, f"{sent.event.name} has not reached {short(left[0])} within --window")
 
     def _settle(self, sent: _Sent, name: str) -> bool:
-        """Take a message off the list of a destination; returns whether it was on it."""
+        """Remove a message from the undelivered messages of destination `name`; return whether it was among them."""
         sender, lists = self.processes[sent.event.process].index, self.due.get(name, {})
         if sent not in lists.get(sender, ()):
             return False

@@ -1,8 +1,8 @@
-"""The audit on Spark: it reads NDJSON and Parquet, groups the events by execution and audits the groups in its workers.
+"""Run an audit on Spark: the workers read NDJSON and Parquet logs, group the events by execution and audit each group.
 
-Executions of more than `LARGEST` events are taken out of what Spark has read and normalised, one at a time, and audited
-by the compiled kernels here: such a group would not fit a worker. Logs of other formats and encodings are read here
-and handed over.
+An execution of more than `LARGEST` events would not fit in a worker, so the driver extracts each such execution from
+the normalised events and audits it locally. The driver also reads logs of other formats and encodings, and passes their
+events to Spark.
 """
 
 from __future__ import annotations
@@ -56,8 +56,8 @@ def audited_by_spark(
     progress: Callable[[str], None],
     host: SparkSession | None = None,
 ) -> Iterator[list[dict[str, Any]]]:
-    """Batches of rows of PARTS, for the executions that are not done yet. What Spark has read lies, meanwhile, in a
-    folder within `scratch` (None: a temporary one), which a cluster's workers must share. Raises EnvironmentProblem,
+    """Audit the executions not in `done`, and yield batches of `PARTS` rows. Spark stores the parsed events in a folder
+    under `scratch` (None: a temporary folder), which all workers of a cluster must share. Raises EnvironmentProblem or
     UsageError."""
     from py4j.protocol import Py4JError  # type: ignore[import-untyped]
     from pyspark.errors import PySparkException
@@ -80,7 +80,7 @@ def audited_by_spark(
 
 
 def _stored(events: DataFrame, folder: Place) -> list[Place]:
-    """Let the workers write the events, and return the files. Raises EnvironmentProblem unless all have arrived."""
+    """Have the workers write the events, and return the files. Raises EnvironmentProblem if any event is missing."""
     from pyspark.sql import Observation
     from pyspark.sql import functions as F
 
@@ -136,7 +136,7 @@ def _audited(
 
 
 def _batches(left: Sequence[tuple[str, int]]) -> Iterator[list[str]]:
-    """The executions that fit a worker, in batches that are finished together."""
+    """Group the executions that fit in a worker into batches, each of which is audited and stored as a unit."""
     names: list[str] = []
     events = 0
     for name, count in left:
@@ -168,14 +168,14 @@ def _small(spark: SparkSession, events: DataFrame, names: list[str], wanted: Wan
 
 
 def _sorted(table: pa.Table) -> pa.Table:
-    """EVENTS in the order of their files and lines."""
+    """Sort `EVENTS` rows by file and line."""
     table = table.select(EVENTS.names).cast(EVENTS)
     place = np.lexsort((table["line"].to_numpy(), table["file"].to_numpy()))
     return table.take(place)
 
 
 def _all_events(spark: SparkSession, logs: Sequence[Log], reading: Reading) -> DataFrame:
-    """The EVENTS of all logs."""
+    """Return the `EVENTS` rows of all logs as a DataFrame."""
     splits = [split for log in logs if log.path not in reading.piped for split in split_log(log)]
     parts = [_read_splits(spark, splits)] if splits else []
     distributed = {split.log.number for split in splits}
@@ -187,7 +187,7 @@ def _all_events(spark: SparkSession, logs: Sequence[Log], reading: Reading) -> D
 
 
 def _read_splits(spark: SparkSession, splits: list[Split]) -> DataFrame:
-    """Return the EVENTS of the splits, read by the workers. If a text has several splits, a first job counts lines."""
+    """Have the workers read the splits as `EVENTS` rows. If a text log has several splits, a first job counts lines."""
     from pyspark.sql.pandas.types import from_arrow_schema
 
     tasks = list(pack([split.size for split in splits]))
@@ -205,5 +205,5 @@ def _read_splits(spark: SparkSession, splits: list[Split]) -> DataFrame:
 
 
 def _uri(place: Place) -> str:
-    """A place with its file system, since a cluster may have another one as its default."""
+    """Return the path as a URI with its scheme, since a cluster may have a different default file system."""
     return f"file://{place.absolute()}" if isinstance(place, Path) else str(place)

@@ -1,4 +1,4 @@
-"""Compiled: the sends, copies and deliveries of an execution, and an order of its events that follows causality."""
+"""Pair each delivery of an execution with its send, and sort the events topologically (compiled with Numba)."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from .tables import DELIVER, OTHER, RECEIVE, SEND
 
 SENT_TWICE, NEVER_SENT, DELIVERED_TWICE, NOT_ADDRESSED, RECEIVED_TWICE = range(1, 6)
 ARRIVAL = RECEIVE
-"""What a receive event is when the same process also has a deliver event for the message."""
+"""The role of a receive event if the same process also logs a deliver event for the message."""
 
 
 class Paired(NamedTuple):
-    """What belongs together. A copy is (message, destination); those of message m are `copy_start[m]:copy_end[m]`.
+    """Links between events, messages and copies. A copy is (message, destination); m has `copy_start[m]:copy_end[m]`.
 
-    By event: `role` (other, send, deliver, arrival), `copy` (that it delivers, or -1), `fault` (why it is left out, or
-    0), `position` (its number among the events of its process). By message: `send` (its event, -1 without one),
-    `deliveries`. By copy: `to`, `delivered` and `arrived` (events, or -1), `of` (its message).
+    Per event: `role` (other, send, deliver, arrival), `copy` (the one delivered, or -1), `fault` (why the event is
+    ignored, or 0), `position` (its index in its process). Per message: `send` (an event, or -1), `deliveries` (a
+    count). Per copy: `to` (its destination), `delivered` and `arrived` (events, or -1), `message_of`.
     """
 
     role: Array
@@ -38,7 +38,7 @@ class Paired(NamedTuple):
 
 
 def pair(execution: Execution) -> Paired:
-    """Find the send of every delivery."""
+    """Match every delivery with its send."""
     e, events, messages = execution, execution.events, len(execution.messages)
     role, fault, position = np.zeros(events, np.int8), np.zeros(events, np.int8), np.zeros(events, np.int32)
     send, room = np.full(messages, -1), np.zeros(messages + 1, np.int64)
@@ -58,7 +58,7 @@ def pair(execution: Execution) -> Paired:
 
 
 def _keep_held(execution: Execution, paired: Paired) -> None:
-    """At a process that logs both arrivals and deliveries, a receipt without a delivery is only an arrival."""
+    """At a process that logs both arrivals and deliveries, treat a receipt without a delivery as a mere arrival."""
     held = np.flatnonzero((execution.kind == RECEIVE) & (paired.role == DELIVER))
     held = held[np.isin(execution.process[held], execution.process[paired.role == ARRIVAL])]
     paired.role[held] = ARRIVAL
@@ -67,7 +67,7 @@ def _keep_held(execution: Execution, paired: Paired) -> None:
 
 
 def _ascending(dest_start: Array, dest: Array) -> Array:
-    """The destinations of every event in ascending order."""
+    """Return `dest` with each event's destinations in ascending order."""
     if _are_ascending(dest_start, dest):
         return dest
     event = np.repeat(np.arange(len(dest_start) - 1), np.diff(dest_start))
@@ -87,7 +87,7 @@ def _are_ascending(dest_start, dest):  # type: ignore[no-untyped-def]
 def _find_sends(  # type: ignore[no-untyped-def]
     kind, process, message, known, dest_start, role, fault, position, send, room, count
 ):
-    """The send of every message, and in room[m + 1] how many copies it may have."""
+    """Find the send of each message m, and store an upper bound on its number of copies in `capacity[m + 1]`."""
     for e in range(len(kind)):
         p, m = process[e], message[e]
         position[e] = count[p]
@@ -158,7 +158,7 @@ def _pair(  # type: ignore[no-untyped-def]
 
 @kernel
 def _find(to, low, high, process, is_sorted):  # type: ignore[no-untyped-def]
-    """The place of `process` in to[low:high], or -1."""
+    """Return the index of `process` in `to`, searching from `low` to `high`, or -1."""
     if is_sorted and high - low > 8:
         end = high
         while low < high:
@@ -175,10 +175,10 @@ def _find(to, low, high, process, is_sorted):  # type: ignore[no-untyped-def]
 
 
 class Ordered(NamedTuple):
-    """Events so that every delivery follows its send: that of the log where it does so, otherwise the processes' own.
+    """An event order in which each delivery follows its send: the log's own if it qualifies, else a topological sort.
 
-    `place` is the place of each event in `events`, -1 for those behind a cycle; `blocked` holds, for each process, the
-    delivery at which it stands for ever, or -1.
+    `rank` gives each event's index in `events`, or -1 if a causal cycle blocks it. `blocked` gives, for each process,
+    the delivery at which it is stuck for ever, or -1.
     """
 
     events: Array
@@ -187,7 +187,7 @@ class Ordered(NamedTuple):
 
 
 def ordered(execution: Execution, paired: Paired) -> Ordered:
-    """An order of the events; without those that a cycle keeps from happening."""
+    """Sort the events so that sends precede their deliveries, omitting the events that a causal cycle blocks."""
     processes, messages = len(execution.processes), len(execution.messages)
     if _follows(paired.role, execution.message, np.zeros(messages, np.uint8)):
         events = np.arange(execution.events, dtype=np.int64)
@@ -213,7 +213,7 @@ def _follows(role, message, sent):  # type: ignore[no-untyped-def]
 
 
 def by_process(process: Array, processes: int) -> tuple[Array, Array]:
-    """The events of each process in their order: those of p are events[start[p]:start[p + 1]]."""
+    """Return (start, events), where `events[start[p]:start[p + 1]]` are the events of process p in order."""
     start, events = np.zeros(processes + 1, np.int64), np.zeros(len(process), np.int64)
     np.cumsum(np.bincount(process, minlength=processes), out=start[1:])
     _list_events(process, start[:processes].copy(), events)
@@ -231,8 +231,8 @@ def _list_events(process, next, events):  # type: ignore[no-untyped-def]
 def _sort(  # type: ignore[no-untyped-def]
     process, message, role, start, lines, head, order, place, blocked, sent, first_waiting, next_waiting, ready
 ):
-    """Each process runs until it waits for a send; the send wakes those that wait for it. Returns how many events are
-    in the order."""
+    """Run each process until it must wait for a send, and resume it when that send happens. Return the number of events
+    placed in `order`."""
     processes = len(head)
     top, done = processes, 0
     while top > 0:
@@ -264,7 +264,7 @@ def _sort(  # type: ignore[no-untyped-def]
 
 
 def cycle(execution: Execution, paired: Paired, found: Ordered) -> list[int]:
-    """Deliveries, each at the process that sends, later, what the one before waits for; empty without a cycle."""
+    """Return a cycle of deliveries, each of which blocks the send that the previous one awaits; [] if none."""
     blocked: list[Any] = found.blocked.tolist()
     waiting = next((e for e in blocked if e >= 0), None)
     seen: list[int] = []

@@ -1,7 +1,6 @@
-"""Space-time diagrams around violations: the messages of a pair or crown, their chain, and some of what happens
-meanwhile.
+"""Draw space-time diagrams of violations: the messages of a violating pair or crown, their chain, and nearby events.
 
-An excerpt of the log becomes a trace with the names of the log, which `checker.diagram` draws.
+An excerpt of the log becomes a trace that keeps the log's names, and `checker.diagram` draws it.
 """
 
 from __future__ import annotations
@@ -28,13 +27,13 @@ from .pairing import Ordered, Paired
 from .tables import DELIVER, SEND, short
 
 MOST_CONTEXT = 24
-"""Events beside those that the violation is about."""
+"""The most events to show in addition to those of the violation itself."""
 MOST_INVOLVED = 12
 LOOKED_AT = 2000
 
 
 class Scene(NamedTuple):
-    """What a diagram is about: all `messages`, the offending one and the one before it, and the process (or -1)."""
+    """The subject of a diagram: `process` (-1 for a crown) delivered `message` ahead of `before`, among `messages`."""
 
     property: str
     explanation: str
@@ -45,14 +44,14 @@ class Scene(NamedTuple):
 
 
 class Picture(NamedTuple):
-    """A scene as SVG and as the text of a trace file, which `precede trace html` makes a page of."""
+    """A scene as SVG, and as the contents of a trace file that `precede trace html` can turn into a page."""
 
     svg: str
     trace: str
 
 
 def pictures(describer: Describer, most: int) -> list[Picture]:
-    """At most so many: the smallest pairs and the crown, then the first deliveries that came too early."""
+    """Draw at most `limit` diagrams: the smallest pairs and the crown first, then the first early deliveries."""
     found: list[Picture] = []
     for scene in _scenes(describer, most):
         if len(found) < most and (picture := _drawn(describer, scene)):
@@ -92,7 +91,7 @@ def _scenes(describer: Describer, most: int) -> list[Scene]:
 
 
 def _drawn(describer: Describer, scene: Scene) -> Picture | None:
-    """The picture of a scene; None where too many processes take part to be legible."""
+    """Draw a scene, or return None if it has too many processes to be legible."""
     judged = describer.judged
     execution, paired, order = judged.execution, judged.paired, judged.order
     assert execution is not None and paired is not None and order is not None
@@ -109,7 +108,7 @@ def _drawn(describer: Describer, scene: Scene) -> Picture | None:
 
 
 def _excerpt(execution: Execution, paired: Paired, order: Ordered, scene: Scene) -> tuple[list[int], list[int]]:
-    """The processes, and the events in their order: all of the scene's messages, some others of the same processes."""
+    """Return the processes and ordered events to draw: those of the scene's messages, and some others for context."""
     copies = {m: range(paired.copy_start[m], paired.copy_end[m]) for m in scene.messages}
     senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
     crowned = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}

@@ -1,4 +1,4 @@
-"""An audit as JSON and as sentences, with the names and files of the logs."""
+"""Format the result of an audit as JSON and as text for the terminal. A *document* is one execution's JSON object."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ UNCLEAR_CLOCKS = {
     "first events missing": "processes whose first events are missing",
     "known before the log begins": "clock entries learnt before the log begins",
 }
-"""Words for those keys of `not_told` in the JSON that do not explain themselves."""
+"""Readable labels for those keys of the JSON field `not_told` that do not explain themselves."""
 SHOWN = 20
 PROBLEMS = 5
 
@@ -49,7 +49,7 @@ Document = dict[str, Any]
 
 
 def document_of(audited: Audited) -> Document:
-    """The JSON."""
+    """Return the whole audit in the precede-audit JSON format."""
     worst = next((v for v in WORST_FIRST if audited.verdicts[v]), "incomplete")
     return AUDIT.document(
         verdict="incomplete" if audited.exit_code == INCOMPLETE else worst,
@@ -69,12 +69,12 @@ def document_of(audited: Audited) -> Document:
 
 
 def ranked(audited: Audited) -> list[Document]:
-    """The executions, violations and problems first."""
+    """Return the executions' documents, those with violations and problems first."""
     return sorted(audited.documents, key=lambda d: (WORST_FIRST.index(d["verdict"]), d["well_formed"], d["execution"]))
 
 
 def headline(audited: Audited) -> str:
-    """The answer in one sentence."""
+    """Return the result of the audit in one sentence."""
     if audited.deviation:
         return printable(f"violated: {_model(audited.deviation)}")
     if audited.exit_code == VIOLATED:
@@ -90,12 +90,12 @@ def headline(audited: Audited) -> str:
 
 
 def further_doubts(audited: Audited) -> list[str]:
-    """The doubts that the headline does not tell."""
+    """Return the reasons for incompleteness that the headline does not mention."""
     return audited.doubts[audited.exit_code == INCOMPLETE :]
 
 
 def row_of(document: Document) -> list[str]:
-    """An execution in the `COLUMNS` of the summary."""
+    """Return an execution's cells for the `COLUMNS` of the summary table."""
     figures = [f"{document[name]:,}" for name in ("processes", "events", "messages", "early_deliveries")]
     is_inferred = document["messages_from"] != "ids" and document["verdict"] != "incomplete"
     verdict = WORDS[document["verdict"]] + " (as far as clocks show)" * is_inferred
@@ -103,7 +103,7 @@ def row_of(document: Document) -> list[str]:
 
 
 def lines_of(audited: Audited) -> Iterable[Text]:
-    """The answer, the summary table, the details of each execution, and what was read."""
+    """Yield the lines of the report: the headline, the summary table, each execution's details, and the input read."""
     yield Text(headline(audited), style={VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(audited.exit_code, "green"))
     yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in further_doubts(audited)[:SHOWN])
     if unread := [note.removeprefix("left out: ") for note in audited.notes if note.startswith("left out: ")]:
@@ -127,7 +127,7 @@ def lines_of(audited: Audited) -> Iterable[Text]:
 
 
 def what_was_read(audited: Audited, most: int) -> Iterator[str]:
-    """For at most so many logs: the format, the fields, and whatever was not used."""
+    """Yield lines on at most `limit` logs: their format, their fields, and everything that was ignored."""
     for log in audited.logs[:most]:
         renamed = [
             f"`{short(n)}` as {meaning}" for meaning, names in log["fields"].items() for n in names if n != meaning
@@ -156,7 +156,7 @@ def what_was_read(audited: Audited, most: int) -> Iterator[str]:
 
 
 def findings(document: Document) -> Iterator[str]:
-    """What the model says, and the smallest example for each class that fails."""
+    """Yield the model's conformance verdict, and the smallest counterexample to each ordering that fails."""
     crown, causal, fifo = document["crown"], document["causal_pair"], document["fifo_pair"]
     if document.get("model"):
         yield _model(document["model"])
@@ -179,7 +179,7 @@ def findings(document: Document) -> Iterator[str]:
 
 
 def _story(pair: Document) -> Iterator[str]:
-    """The events from the send of the overtaken message to its delivery."""
+    """Yield the events from the send of the overtaken message to its delivery."""
     steps = [(pair["late_sent"], "sends", pair["late"])]
     for link in pair["chain"]:
         if link["sent"] != pair["late_sent"]:
@@ -211,7 +211,7 @@ def _model(model: Document) -> str:
 
 
 def at(event: Document) -> str:
-    """Where an event is: "shop.log:17"."""
+    """Return an event's source location, such as "shop.log:17"."""
     return f"{_path(event['file'])}:{event['line']}"
 
 
@@ -220,7 +220,7 @@ def _path(path: str) -> str:
 
 
 def remarks(document: Document, most: int) -> Iterator[str]:
-    """At most so many problems of an execution, and its notes."""
+    """Yield at most `limit` problems of an execution, followed by its notes."""
     for problem in document["problems"][:most]:
         yield f"{at(problem)}: {problem['code']}: {problem['text'][:300]}"
     if left := sum(document["problem_counts"].values()) - min(most, len(document["problems"])):

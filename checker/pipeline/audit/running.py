@@ -1,4 +1,4 @@
-"""All executions of some logs audited, in this process or by Spark; both run `auditing.audit`."""
+"""Audit all executions in a set of logs, locally or on Spark. Both ways call `execution_audit.audit` for each one."""
 
 from __future__ import annotations
 
@@ -30,22 +30,22 @@ if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
 SPARK_FROM = 2**30
-"""Bytes of logs from which on Spark reads and distributes, even where no master is named."""
+"""The total log size in bytes above which the audit uses Spark even without --master."""
 BATCH_EVENTS = 2_000_000
 BATCH = 1000
 MOST_RUNS = 101
-"""Runs for a page: the violations that a document lists, and a crown."""
+"""The most trace excerpts on an HTML page: the violations that a document lists, plus one crown."""
 NO_MESSAGE = (
     "no message has both a send and a delivery, so nothing was judged; add the other processes' logs with "
     "--together NAME, or say how to read the log with --field, --send and --deliver, or --parser"
 )
 SHOWN = 1000
-"""Executions whose documents are kept for the answer; all are in --out."""
+"""The number of execution documents that a large result is cut down to. --out has all of them."""
 
 
 @dataclass(frozen=True)
 class Request:
-    """What is asked: logs or folders of them, where the results go, a master for Spark (None: as the size says)."""
+    """The arguments of an audit: log files or folders, the output folder, and a Spark master (None: decide by size)."""
 
     paths: Sequence[Path]
     reading: Reading
@@ -56,18 +56,18 @@ class Request:
     order: str | None = None
     algorithm: Algorithm | None = None
     runs: int = 0
-    """How many runs around violations the answer should have, for a page."""
+    """How many trace excerpts around violations the result should include, for an HTML page."""
     spark: SparkSession | None = None
     """A session of the caller, which is used in place of `master`."""
 
 
 VERDICTS = ("synchronous", "causal", "fifo", "none", "incomplete")
 Rows = Iterator[list[dict[str, Any]]]
-"""Batches of rows of PARTS."""
+"""Batches of `PARTS` rows."""
 
 
 def run(request: Request, progress: Callable[[str], None]) -> Audited:
-    """Audit. Raises EnvironmentProblem for what cannot be read or written, UsageError."""
+    """Run the audit. Raises EnvironmentProblem if a file cannot be read or written, or UsageError."""
     if request.algorithm:
         loaded.cache_clear()  # its file may have changed since an earlier audit in this process
         loaded(request.algorithm)
@@ -124,7 +124,7 @@ def run(request: Request, progress: Callable[[str], None]) -> Audited:
 
 
 def _doubts(document: dict[str, Any]) -> dict[str, str]:
-    """Why an execution was not wholly judged, by the code of the problem."""
+    """Return the reasons why an execution was not checked completely, keyed by problem code."""
     doubts = {one["code"]: f"{at(one)}: {PROBLEM_CODES[one['code']]}" for one in reversed(document["problems"])}
     if document["copies"] == document["undelivered"]:
         doubts["no-message"] = f"{short(document['execution'])}: {NO_MESSAGE}"
@@ -150,12 +150,12 @@ def _count(answer: Audited, document: dict[str, Any]) -> None:
 
 
 def _interest(document: dict[str, Any]) -> tuple[bool, int, str]:
-    """Those with violations first, then those with problems."""
+    """Return a sort key that puts executions with violations first, then those with problems."""
     return not document["early_deliveries"], -len(document["problem_counts"]), document["execution"]
 
 
 def identity(request: Request, logs: Sequence[Log]) -> dict[str, Any]:
-    """What an audit in --out is of."""
+    """Describe the logs and options of an audit, so that --out is only resumed with the same ones."""
     stats = [log.path.stat() for log in logs]
     options = {
         "fields": dict(request.reading.fields),
@@ -211,7 +211,7 @@ Slice = Callable[[pa.Table], pa.Table]
 
 
 def by_execution(table: pa.Table) -> Iterator[tuple[str, Slice]]:
-    """The names of the executions of a table, in the order in which they come, each with what takes its rows out."""
+    """Yield each execution's name, in order of first occurrence, with a function that selects its rows."""
     encoded = table["execution"].combine_chunks().dictionary_encode()
     encoded = encoded.combine_chunks() if isinstance(encoded, pa.ChunkedArray) else encoded
     names = encoded.dictionary.to_pylist()

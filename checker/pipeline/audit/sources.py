@@ -1,4 +1,4 @@
-"""The logs that are given: which format each has, and all their events as one table."""
+"""Find the log files that the user named, detect the format of each, and read all their events into one table."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ __all__ = ["Log", "Reading", "fetch", "find_logs", "read_all", "read_log", "read
 MOST_LOGS = 100_000
 LOG_SUFFIXES = {".log", ".ndjson", ".jsonl", ".json", ".csv", ".tsv", ".parquet", ".gz", ".txt", ".out"}
 NO_LOGS = {".md", ".py", ".go", ".java", ".sh", ".html", ".svg", ".png", ".planted", ".yml", ".yaml", ".toml"}
-"""Files of a folder that are not read, since a manual or a program may well have lines that look like events."""
+"""Files in a folder with these suffixes are skipped: a manual or program may have lines that look like events."""
 SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.#.*|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
 APPLE_DOUBLE = b"\0\5\x16\7"
 
 
 @dataclass(frozen=True)
 class Log:
-    """A log file. `default` names the execution of its events that name none; `inside`: it was found in a folder."""
+    """A log file. `default_execution` names the execution of events that name none; `number` is the log's index."""
 
     path: Path
     number: int
@@ -47,12 +47,12 @@ class Log:
 
     @property
     def place(self) -> Place:
-        """Where the user has this log; `path` may be a temporary copy."""
+        """The log's original location; `path` may be a temporary copy."""
         return self.original or self.path
 
     @property
     def format(self) -> str:
-        """The name of its format."""
+        """The name of the log's format."""
         return self.form.format
 
 
@@ -97,7 +97,7 @@ def local_copies(logs: Sequence[str], reading: Reading) -> Iterator[list[Path]]:
 
 
 def find_logs(paths: Sequence[Path], reading: Reading) -> list[Log]:
-    """The logs that the paths name, files or folders of them. Raises EnvironmentProblem."""
+    """Return the logs that `paths` name, directly or as folders, with their formats. Raises EnvironmentProblem."""
     files: dict[Path, bool] = {}  # whether it was found in a folder
     for path in paths:
         if path.is_dir():
@@ -160,13 +160,13 @@ def _is_sidecar(path: Path) -> bool:
 
 
 def nothing_read(reading: Reading) -> EnvironmentProblem:
-    """The error for a folder of which every file was left out."""
+    """Return the error for a folder in which every file was skipped."""
     return EnvironmentProblem(f"none of the files of the folder is a log; {[*reading.doubts, *reading.notes][0]}")
 
 
 @contextmanager
 def _reading(path: Path, is_inside: bool, reading: Reading) -> Iterator[None]:
-    """Leave out a file of a folder that cannot be read. If its name is that of a log, the audit is incomplete."""
+    """Skip an unreadable file that was found in a folder. If it is named like a log, the audit becomes incomplete."""
     try:
         try:
             yield
@@ -184,7 +184,7 @@ def _reading(path: Path, is_inside: bool, reading: Reading) -> Iterator[None]:
 
 
 def read_log(log: Log, reading: Reading, progress: Callable[[str], None] = lambda text: None) -> pa.Table:
-    """The EVENTS of one log. Raises EnvironmentProblem, or UsageError for an expression that takes too long."""
+    """Read one log as an `EVENTS` table. Raises EnvironmentProblem, or UsageError if --parser times out."""
     form, place = log.form, (log.number, log.default)
 
     def blocks() -> Iterator[encodings.Line]:
@@ -212,7 +212,7 @@ def read_log(log: Log, reading: Reading, progress: Callable[[str], None] = lambd
 
 
 def read_all(logs: Sequence[Log], reading: Reading, progress: Callable[[str], None]) -> pa.Table:
-    """The EVENTS of all logs, in their order."""
+    """Read all logs, in order, into one `EVENTS` table."""
     tables = [table for log in logs for table in read_usable(log, reading, progress)]
     if not tables:
         raise nothing_read(reading)
@@ -220,7 +220,7 @@ def read_all(logs: Sequence[Log], reading: Reading, progress: Callable[[str], No
 
 
 def read_usable(log: Log, reading: Reading, progress: Callable[[str], None] = lambda text: None) -> list[pa.Table]:
-    """The EVENTS of one log; nothing, and a note, for a file in a folder that is none."""
+    """Return a list with the log's `EVENTS` table. For an unreadable file in a folder, add a note and return []."""
     tables = []
     with _reading(log.path, log.inside, reading):
         progress(f"reading {log.path.name}")

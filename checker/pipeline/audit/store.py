@@ -1,8 +1,8 @@
-"""What `--out` holds: finished executions, one Parquet file for each batch of them, and what is made of all at the end.
+"""The resumable output folder of an audit (`--out`): finished executions in batches, and the final tables and files.
 
-audit.json               what is audited: logs (with size and time of change), expression, settings
-parts/part-000000.parquet  finished executions (PARTS in `tables`); a batch is whole or not there
-executions.parquet, problems.parquet, violations.parquet, summary.json, diagrams/*.svg, diagrams/*.json, shiviz/*.log
+    audit.json                 the inputs: logs (with size and modification time), parser, settings
+    parts/part-000000.parquet  a batch of finished executions (`tables.PARTS`), written atomically
+    executions.parquet, problems.parquet, violations.parquet, summary.json, diagrams/*.{svg,json}, shiviz/*.log
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from .tables import EXECUTIONS, PARTS, PROBLEMS, VIOLATIONS
 
 IDENTITY = "audit.json"
 READING = ".reading-"
-"""How the folders begin in which Spark keeps, meanwhile, what it has read."""
+"""The name prefix of the temporary folders in which Spark stores the parsed events."""
 MOST_FILES = 1000
-"""Diagrams, and logs for ShiViz, that are written as files; the parts have all."""
+"""The most diagrams, and the most ShiViz logs, to write as separate files. The parts contain all of them."""
 COUNTED = ("verdict", "processes", "events", "messages", "copies", "undelivered", "early_deliveries")
 
 
 class Store:
-    """The folder of an audit; opened again, it goes on where it was stopped."""
+    """The output folder of an audit. Opening an existing folder resumes the audit where it stopped."""
 
     def __init__(self, folder: Place, identity: dict[str, Any]) -> None:
-        """Raises UsageError for a folder with something else in it, EnvironmentProblem where it cannot be written."""
+        """Open the folder. Raises UsageError if it holds something else, EnvironmentProblem if it is not writable."""
         self.folder = folder
         self.parts = folder / "parts"
         try:
@@ -53,11 +53,11 @@ class Store:
         write_text(folder / IDENTITY, json.dumps(identity, indent=2) + "\n")
 
     def done(self) -> set[str]:
-        """The names of the executions that are finished."""
+        """Return the names of the finished executions."""
         return {row["execution"] for row in self.rows(["execution"])}
 
     def add(self, rows: Sequence[dict[str, Any]]) -> None:
-        """Keep a batch of finished executions, all or none of it."""
+        """Store a batch of finished executions atomically."""
         if not rows:
             return
         table = pa.Table.from_pylist(list(rows), schema=PARTS)
@@ -65,7 +65,7 @@ class Store:
         _write(table, self.parts / f"part-{last + 1:06}.parquet")
 
     def rows(self, columns: list[str] | None = None) -> Iterator[dict[str, Any]]:
-        """The finished executions, in the order in which they were finished. Raises EnvironmentProblem."""
+        """Yield the `PARTS` rows of the finished executions, in order of completion. Raises EnvironmentProblem."""
         for path in entries(self.parts, "part-*.parquet"):
             try:
                 with parquet.ParquetFile(source_of(path)) as file:
@@ -77,7 +77,7 @@ class Store:
                 raise EnvironmentProblem(f"{path}: cannot be read: {str(error).splitlines()[0]}") from None
 
     def finish(self, summary: dict[str, Any], diagrams: int) -> None:
-        """Write the tables, so many diagrams of each execution, and the logs for ShiViz out of the parts."""
+        """Write the final tables, at most `diagrams` diagrams per execution, and the ShiViz logs."""
         documents: list[dict[str, Any]] = []
         drawn = exported = MOST_FILES
         try:
@@ -110,13 +110,13 @@ class Store:
 
 @contextmanager
 def _writer(path: Place, schema: pa.Schema) -> Iterator[Callable[[list[dict[str, Any]]], None]]:
-    """A function that adds rows to a Parquet file, which is there only once it is whole."""
+    """Provide a function that appends rows to a Parquet file. The file appears only once it is complete."""
     with whole_file(path) as local, parquet.ParquetWriter(local, schema) as writer:
         yield lambda rows: writer.write_table(pa.Table.from_pylist(rows, schema=schema)) if rows else None
 
 
 def file_name(name: str) -> str:
-    """A file name for an execution: what of its name is harmless, and a hash that tells it from all others."""
+    """Return a file name for an execution: the safe characters of its name, and a hash that makes it unique."""
     harmless = re.sub(r"[^A-Za-z0-9_-]+", "-", name).strip("-")[:60]
     return f"{harmless or 'execution'}-{hashlib.sha256(name.encode('utf-8', 'replace')).hexdigest()[:8]}"
 

@@ -1,4 +1,4 @@
-"""`precede audit --follow`: a log that is being written, or standard input, judged as its lines come."""
+"""`precede audit --follow`: monitor a growing log file, or standard input, and check each line as it arrives."""
 
 from __future__ import annotations
 
@@ -33,14 +33,14 @@ from .tables import BROKEN, DELIVER, RECEIVE, SEND, UNCLEAR, short
 CHUNK = 2**16
 POLL = 0.1
 PATIENCE = 10.0
-"""Seconds for which a delivery waits for the line of its send."""
+"""The seconds that a delivery waits for the line of its send."""
 MOST_EXECUTIONS = 16
 MOST_PROBLEMS_SHOWN = 20
 LONGEST_MATCHED = 10_000
 
 
 def chunks_of_input() -> Iterator[bytes]:
-    """Standard input until its end; an empty chunk whenever nothing has come for a moment."""
+    """Yield chunks of standard input until it ends, and an empty chunk whenever the input is briefly idle."""
     chunks: Queue[bytes | None] = Queue(4)
 
     def read() -> None:
@@ -61,7 +61,7 @@ def chunks_of_input() -> Iterator[bytes]:
 
 
 def chunks_of_file(path: Path) -> Iterator[bytes]:
-    """A file from its start and as it grows, also after it was rotated or truncated; a pipe until its end."""
+    """Yield a file in chunks as it grows, even across rotation and truncation. Read a pipe until it ends."""
     while True:
         with path.open("rb", buffering=0) as file:
             while (chunk := file.read(CHUNK)) or (file.seekable() and not _is_replaced(path, file)):
@@ -82,9 +82,9 @@ def _is_replaced(path: Path, file: io.FileIO) -> bool:
 
 
 def follow(chunks: Iterable[bytes], name: str, reading: Reading, window: int, say: Callable[[str], None]) -> int:
-    """Judge a log until it ends or the user interrupts, and return the exit code. `say` gets each line of the answer.
+    """Monitor a log until it ends or the user interrupts, and return the exit code. `emit` receives each output line.
 
-    Raises UsageError for a log without message ids, EnvironmentProblem for one of no known format.
+    Raises UsageError for a log without message ids, and EnvironmentProblem for an unknown format.
     """
     follower = _Follower(name, reading, window, say)
     try:
@@ -111,7 +111,7 @@ def _lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
 
 
 class _Follower:
-    """Reads lines as events and hands them to monitors. Until the log has a delivery, receipts count as deliveries."""
+    """Feeds the events of parsed lines to monitors. Until the log has a delivery, receipts count as deliveries."""
 
     def __init__(self, name: str, reading: Reading, window: int, say: Callable[[str], None]) -> None:
         self.name, self.reading, self.window, self.say = name, reading, window, say
@@ -144,7 +144,7 @@ class _Follower:
             self.read_at.popleft()
 
     def _learn_form(self, lines: list[Line]) -> bool:
-        """Choose format and fields anew with each of the first lines; returns whether messages can be read."""
+        """Detect the format and fields again while the sample is small; return whether messages can be parsed yet."""
         is_known = self.form.format != SHIVIZ and not self.form.layout.missing and not self.form.shape
         if is_known and len(self.sample) >= (SAMPLED // 10 if self.deliveries else SAMPLED):
             return True

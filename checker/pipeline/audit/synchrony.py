@@ -18,7 +18,7 @@ from .tables import DELIVER, SEND
 
 
 def stuck_messages(execution: Execution, paired: Paired, order: Ordered) -> tuple[Array, Array]:
-    """What is left: (the event at which each process stands, or -1; whether each message was taken)."""
+    """Run the removal test. Return the event at which each process is stuck (or -1), and a mask of removed messages."""
     n, messages = len(execution.processes), len(paired.send)
     start, lines = by_process(execution.process, n)
     stands, taken = np.full(n, -1), np.zeros(messages, np.uint8)
@@ -62,7 +62,7 @@ def _take_instants(  # type: ignore[no-untyped-def]
 
 @kernel
 def _pass(p, m, head, start, lines, message, role, place, present, needed, ready, top):  # type: ignore[no-untyped-def]
-    """Leave the events of a taken message behind, if p still stands there."""
+    """Move process `p` past the events of the removed message `m`, if it is still at them."""
     if head[p] == start[p + 1] or message[lines[head[p]]] != m:
         return top
     while head[p] < start[p + 1]:
@@ -75,7 +75,7 @@ def _pass(p, m, head, start, lines, message, role, place, present, needed, ready
 
 @kernel
 def _advance(p, head, start, lines, message, role, place, present, needed, ready, top):  # type: ignore[no-untyped-def]
-    """Go to the next event of a message, and count those of the same message that follow without another between."""
+    """Move `p` to its next message, count its consecutive events there, and push it on `ready` once all are present."""
     current = -1
     i = head[p]
     while i < start[p + 1]:

@@ -1,7 +1,7 @@
-"""The tables of an audit as Arrow schemas, every column with its description in its metadata.
+"""Arrow schemas of the audit's tables. Each column carries its description as metadata.
 
-EVENTS is what the readers make of every log; EXECUTIONS, PROBLEMS and VIOLATIONS are what `--out` holds as Parquet,
-beside PARTS, the finished executions from which they are made.
+The readers convert every log to `EVENTS`. `--out` stores each finished execution as a row of `PARTS`, and derives
+`EXECUTIONS`, `PROBLEMS` and `VIOLATIONS` from those rows. All four are Parquet files.
 """
 
 from __future__ import annotations
@@ -12,17 +12,17 @@ from ...trace.values import printable
 
 OTHER, SEND, DELIVER, RECEIVE = range(4)
 BROKEN = -1
-"""A line that looks like an event and cannot be read: `text` says why."""
+"""The kind of a line that looks like an event but cannot be parsed; the column `text` says why."""
 PASSED = -2
-"""A line that does not look like an event."""
+"""The kind of a line that does not look like an event."""
 UNCLEAR = 4
-"""An event with a message id whose word is unknown or missing."""
+"""The kind of an event that has a message id, but an unknown or missing verb."""
 OPTIONAL = {"time": 1, "destinations": 2}
-"""The bits of the column `unusable`."""
+"""The bit of each optional field in the column `unusable`."""
 SHOWN = 60
 KINDS = ("other", "send", "deliver", "receive")
 LONGEST_NAME = 1000
-"""Characters of the name of a process, message or execution."""
+"""The most characters in the name of a process, message or execution."""
 LONGEST_TEXT = 2000
 
 
@@ -100,10 +100,10 @@ EXECUTIONS = pa.schema(
 
 
 def short(text: str) -> str:
-    """A name from a log, on one line and of bounded length."""
+    """Return a name from a log in printable form: on one line and of bounded length."""
     return printable(text if len(text) <= SHOWN else f"{text[: SHOWN - 15]}...{text[-12:]}")
 
 
 def filled(columns: dict[str, pa.Array], rows: int) -> pa.Table:
-    """A table of events with nulls where a column is not given."""
+    """Build an `EVENTS` table from some of its columns, filling the others with nulls."""
     return pa.table([columns.get(field.name, pa.nulls(rows, field.type)) for field in EVENTS], schema=EVENTS)

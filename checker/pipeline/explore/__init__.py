@@ -1,7 +1,7 @@
-"""`precede explore` writes the state space as tables, on Spark. `precede query` answers SQL questions about them.
+"""`precede explore` writes a model's state space as Parquet tables, using Spark. `precede query` runs SQL on them.
 
-- The search: `outcome` (start here), `search`, `findings`, `paths`, `jobs`.
-- The workers: `worker`, `shuffle`, `shipping`, `rows`, `names`.
-- The folder on disk: `folder`, `tables`, `state_files`, `local_tables`, `levels`, `journal`.
-- Queries: `querying`, and `pipeline.quick_sql` without Spark.
+- The search: `exploration` (start here), `search`, `paths`, `jobs`.
+- The workers: `worker`, `shuffle`, `replication`, `state_vectors`, `fingerprints`.
+- The folder on disk: `folder`, `tables`, `local_tables`, `level_checks`, `journal`.
+- Queries: `queries`, and `pipeline.quick_sql` without Spark.
 """

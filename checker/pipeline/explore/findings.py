@@ -13,18 +13,18 @@ from .worker import BIT, JOINT, OTHERS, PAIR, REACHED_LOCAL, REACHED_PACKET, SEN
 
 
 def read_states(folder: Folder, number: int) -> list[pa.RecordBatch]:
-    """The states of a level. Raises EnvironmentProblem if the files are damaged."""
+    """Read the states of level `number`. Raises EnvironmentProblem if the files are damaged."""
     return list(batches_in(files_of(folder.part("states", number))))
 
 
 def of_kind(findings: pa.Table, kind: int) -> dict[str, Array]:
-    """The columns of the rows of one kind."""
+    """Return the columns first, second and third of the survey rows of one kind."""
     chosen = findings.drop_columns("more").filter(pc.equal(findings.column("kind"), kind))
     return {name: chosen.column(name).to_numpy() for name in ("first", "second", "third")}
 
 
 def asked_in(findings: pa.Table, processes: int) -> dict[str, Array]:
-    """The missing local steps, and the newly reached local states and packets, sorted and without duplicates."""
+    """Return the missing local steps and the newly reached local states and packets, sorted and without duplicates."""
     pairs = of_kind(findings, PAIR)
     joints = findings.filter(pc.equal(findings.column("kind"), JOINT)).column("more").combine_chunks()
 
@@ -42,7 +42,7 @@ def asked_in(findings: pa.Table, processes: int) -> dict[str, Array]:
 
 
 def violations_in(findings: pa.Table) -> dict[int, tuple[int, int, int]]:
-    """Per bit the violation in the state with the smallest name."""
+    """Return (high, low, action) for each violated property bit, from the state with the smallest fingerprint."""
     found: dict[int, tuple[int, int, int]] = {}
     for kind in sorted(findings.column("kind").unique().to_pylist()):
         if kind >= BIT:

@@ -1,9 +1,9 @@
-"""The folder of one exploration: what was asked, and its levels, each whole or not there.
+"""The checkpoint folder of an exploration: its problem, and each breadth-first level, committed atomically.
 
-exploration.json      the question: model, readings, bounds, properties; resuming needs the same one
-levels/00007.json     written last: only with it is level 7 there
-states/level=7/       and the other tables (`tables`), one Parquet folder a level
-.writing/             what is not committed yet; removed when the folder is opened
+    exploration.json      the problem (model, readings, bounds, properties); resuming requires the same one
+    levels/00007.json     the commit record, written last: level 7 exists only if this file does
+    states/level=7/       one Parquet folder per level, here and in the other tables (see `tables`)
+    .writing/             uncommitted files, removed when the folder is opened
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ LARGEST = 16 * 2**20
 
 @dataclass(frozen=True)
 class LevelMark:
-    """The record that commits a level.
+    """The commit record of a level.
 
-    `transitions` and `violations` come from expanding the previous level. A violation maps its bit to (high, low,
-    action): the state's hash, and the violating action or -1 for the state itself. `written` is the number of states
-    that the workers reported; None in folders of older versions.
+    `transitions` and `violations` come from expanding the previous level. `violations` maps a property bit to (high,
+    low, action): the state's fingerprint, and the violating action or -1 for the state itself. `written` is the number
+    of states that the workers reported; None in folders of older versions.
     """
 
     level: int
@@ -48,7 +48,7 @@ class LevelMark:
 
 
 class Folder:
-    """One such folder, opened for writing by one process at a time."""
+    """The folder of one exploration. A lock allows only one process at a time to write it."""
 
     def __init__(self, path: Place) -> None:
         self.path = path
@@ -56,10 +56,10 @@ class Folder:
         self._lock: IO[str] | None = None
 
     def open(self, question: dict[str, Any]) -> list[LevelMark]:
-        """Begin or resume the exploration that `question` describes, and return the committed levels.
+        """Start or resume the exploration of `problem`, and return the records of the committed levels.
 
-        Raises UsageError for a folder of another question or of something else, EnvironmentProblem where it cannot be
-        written or another process writes it.
+        Raises UsageError if the folder holds another problem or other files, and EnvironmentProblem if it is not
+        writable or another process is writing it.
         """
         if self.path.exists() and not self.path.is_dir():
             raise UsageError(f"--out {self.path}: not a folder")
@@ -81,7 +81,7 @@ class Folder:
         return marks
 
     def close(self) -> None:
-        """Let others write."""
+        """Remove uncommitted files and release the lock."""
         if self._lock is not None:
             with suppress(OSError), closing(self._lock):
                 remove(self.uncommitted)
@@ -125,25 +125,25 @@ class Folder:
                     remove(part)
 
     def cut(self, marks: list[LevelMark], levels: int) -> list[LevelMark]:
-        """Keep the first `levels` levels only."""
-        for mark in reversed(marks[levels:]):  # the last first: a mark counts only if all before it are there
+        """Delete all but the first `levels` levels, and return the remaining records."""
+        for mark in reversed(marks[levels:]):  # newest first: a record counts only if all earlier ones exist
             remove(self.path / "levels" / f"{mark.level:05d}.json")
         self._tidy(levels)
         return marks[:levels]
 
     def writing(self, table: str) -> Place:
-        """An empty folder for the next part of a table."""
+        """Create an empty, uncommitted folder for the next level of a table."""
         path = self.uncommitted / table
         remove(path)
         path.mkdir(parents=True)
         return path
 
     def part(self, table: str, level: int) -> Place:
-        """Where the part of a level is."""
+        """Return the folder that holds one level of a table."""
         return self.path / table / f"level={level}"
 
     def commit(self, mark: LevelMark) -> None:
-        """Move the written tables into place, then commit the level by writing its mark."""
+        """Move the staged tables into place, then commit the level by writing its record."""
         for table in TABLES:
             written = self.uncommitted / table
             if written.exists():
@@ -154,7 +154,7 @@ class Folder:
         self.put(mark)
 
     def put(self, mark: LevelMark) -> None:
-        """Write the mark of a level whose tables are in their place."""
+        """Write the commit record of a level whose tables are already in place."""
         levels = self.path / "levels"
         levels.mkdir(exist_ok=True)
         values = asdict(mark) | {"violations": {str(bit): list(hit) for bit, hit in mark.violations.items()}}
@@ -162,12 +162,12 @@ class Folder:
 
 
 def read_question(path: Place) -> dict[str, Any]:
-    """The question stored in a folder. Raises EnvironmentProblem if the folder holds no exploration."""
+    """Read the problem stored in a folder. Raises EnvironmentProblem if the folder holds no exploration."""
     return _read(path / "exploration.json", EXPLORATION)
 
 
 def level_marks(path: Place) -> list[LevelMark]:
-    """The marks of the committed levels, from level 0 on."""
+    """Read the records of the committed levels, from level 0 on."""
     marks: list[LevelMark] = []
     while (file := path / "levels" / f"{len(marks):05d}.json").exists():
         values = _read(file, LEVEL)
@@ -187,7 +187,7 @@ def level_marks(path: Place) -> list[LevelMark]:
 
 
 def _read(path: Place, format: Format) -> dict[str, Any]:
-    """The object in a file of this format. Raises EnvironmentProblem for any other, and any other version."""
+    """Read a JSON file of the given format. Raises EnvironmentProblem for another format or version."""
     try:
         value = json.loads(read_bytes(path, "exploration", LARGEST))
     except (ValueError, RecursionError):
@@ -201,7 +201,7 @@ def _read(path: Place, format: Format) -> dict[str, Any]:
 
 
 def _leaves(value: dict[str, Any]) -> dict[str, Any]:
-    """The fields of an object and of the objects in it, by dotted names."""
+    """Flatten nested objects into one dict with dotted names."""
     found: dict[str, Any] = {}
     for name, part in value.items():
         if isinstance(part, dict):

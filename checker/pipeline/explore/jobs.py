@@ -1,4 +1,4 @@
-"""Spark jobs that can be stopped, and whose failures are told in one line."""
+"""Run Spark jobs so that limits and Ctrl-C can cancel them, and report their failures in one line."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
 TICK = 0.25
-"""Seconds between two looks at the limits while a job runs."""
+"""The interval between two checks of the limits while a job runs."""
 
 AFTERWARDS = 10.0
-"""Seconds after a job before a call of the model can be broken off by the time limit."""
+"""The minimum time after a job before the time limit may abort a model call."""
 
 SETTINGS = {
     "spark.driver.maxResultSize": "0",
@@ -33,8 +33,8 @@ SETTINGS = {
 
 
 class Jobs:
-    """The jobs of one session, which `start` starts when it is first needed. `on_tick` is told, while a job runs, how
-    many of its tasks are done, and how many there are."""
+    """Runs jobs in one Spark session, which `start` creates on first use. While a job runs, `on_tick` receives the
+    numbers of finished and total tasks, and `on_waiting` a message if no worker has taken the job."""
 
     def __init__(
         self,
@@ -58,20 +58,20 @@ class Jobs:
         return self._session
 
     def broadcast(self, value: Any) -> Any:
-        """A value that is sent to each worker once."""
+        """Return a Spark broadcast variable, which sends `value` to each worker once."""
         return self.session.sparkContext.broadcast(value)
 
     def cores(self) -> int:
-        """How many tasks can run at once."""
+        """Return how many tasks can run at once."""
         return int(self.session.sparkContext.defaultParallelism)
 
     def collect(self, shares: list[Any], task: Callable[[Any], Iterable[Any]]) -> list[Any] | None:
-        """Run a task for each share, and return all that they yield; None when stopped before the end."""
+        """Run `task` on each share of the input, and return everything that the tasks yield; None if cancelled."""
         context = self.session.sparkContext
         return self._run(lambda: context.parallelize(shares, len(shares)).flatMap(task).collect())
 
     def shuffle(self, shares: list[Share], expansion: Expansion) -> list[Any] | None:
-        """Scatter each share and gather each part; return all that the gathering yields, or None when stopped."""
+        """Scatter each share, then gather each partition. Return the gathered items; None if cancelled."""
         context = self.session.sparkContext
 
         def action() -> list[Any]:
@@ -130,7 +130,7 @@ class Jobs:
         context = self.session.sparkContext
         alone = 0.0
         while not over.wait(TICK):
-            with suppress(Exception):  # the Java process may be gone; whoever waits for the job is told so
+            with suppress(Exception):  # the Java process may be gone; the thread that waits for the job reports that
                 alone = alone + TICK if has_no_worker(context) else 0.0
                 if self.watch.interrupted():
                     stopped.append(True)

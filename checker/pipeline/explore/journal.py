@@ -1,7 +1,7 @@
-"""The journal records which local steps were computed, and in which order.
+"""The journal of an exploration (the table `asked`) records which local steps were computed, and in which order.
 
-A resumed exploration repeats these calls of the model. That gives every local object its old number, without trusting
-the tables in the folder.
+A resumed exploration repeats these model calls. This gives every local state and packet its old number, without
+trusting the other tables in the folder.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from .folder import Folder
 from .tables import schema_of
 
 KINDS = {0: "pairs", 1: "locals", 2: "others", 3: "joints", 6: "local", 7: "packet"}
-"""The numbers of the table `asked` (those of `worker`), and what they stand for: the steps of (local state, packet),
-the sends and the other steps of local states, joint steps, and local states and packets reached for the first time."""
+"""Maps the `kind` codes of the table `asked` (defined in `worker`) to names: the receive steps of (local state, packet)
+pairs, the sends and other steps of local states, joint steps, and newly reached local states and packets."""
 
 ASKING = ("pairs", "locals", "others", "joints")
 DAMAGED = "damaged, or of another version of the model; explore into a new folder"
 
 Round = dict[str, Array]
-"""One batch of the journal, by the names of `KINDS`. Shapes: pairs (k, 2), joints (k, n), the others (k,)."""
+"""One batch of entries, keyed by the names in `ENTRY_KINDS`. Shapes: pairs (k, 2), joints (k, n), others (k,)."""
 
 
 class Asked:
@@ -38,13 +38,13 @@ class Asked:
         self.rounds: list[Round] = []
 
     def together(self, name: str, width: int) -> Array:
-        """All entries of one kind, with shape (k, width), or (k,) if `width` is 0."""
+        """Return all entries of one kind, with shape (k, width), or (k,) if `width` is 0."""
         parts = [part[name] for part in self.rounds if name in part]
         return np.concatenate(parts) if parts else np.zeros((0, width) if width else 0, np.int32)
 
 
 def asked_columns(asked: Asked, processes: int) -> list[Any]:
-    """The columns of the table `asked`."""
+    """Convert the journal to the columns of the table `asked`."""
     numbers: list[Array] = [np.zeros((4, 0), np.int32)]
     lists: list[Array] = [np.zeros(0, np.int32)]
     lengths: list[Array] = [np.zeros(1, np.int32)]
@@ -63,7 +63,7 @@ def asked_columns(asked: Asked, processes: int) -> list[Any]:
 
 
 def read_asked(folder: Folder, level: int, processes: int) -> list[Round]:
-    """The journal of one level's expansion. Raises EnvironmentProblem if it is damaged."""
+    """Read the journal of one level's expansion. Raises EnvironmentProblem if it is damaged."""
     path = folder.part("asked", level) / "part-0.parquet"
     if not path.exists():
         return []
@@ -120,7 +120,7 @@ def check_reached(part: Round, space: StateSpace, where: str) -> None:
 
 
 def missing_of(part: Round, processes: int) -> Missing:
-    """A batch in the form that `StateSpace.complete` takes."""
+    """Convert a batch to the request for missing steps that `StateSpace.complete` takes."""
 
     def counted(name: str, shape: tuple[int, ...]) -> tuple[Array, Array]:
         found = part.get(name, np.zeros((0, *shape), np.int32))

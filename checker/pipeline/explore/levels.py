@@ -1,4 +1,4 @@
-"""Checks that a level is complete, by comparing Spark's counts with the files that the driver finds.
+"""Check that each breadth-first level is complete, by comparing Spark's counts with the files that the driver finds.
 
 A worker may see another folder of the same name, write there, and still report success. Older versions did not check
 this, so their folders may have incomplete levels. Such levels are detected and computed again.
@@ -19,11 +19,11 @@ from .shuffle import Written
 from .state_files import files_of
 
 ROWS_A_PART = 400_000
-"""Successors that version 0.1 brought together in one file."""
+"""The number of successors that version 0.1 gathered into one file."""
 
 
 def arrived(path: Place) -> int:
-    """How many states are in the files of a level, as the driver sees them; 0 without any file."""
+    """Count the states in the files of a level, as the driver sees them; 0 if there are no files."""
     try:
         return sum(int(pq.read_metadata(source_of(file)).num_rows) for file in files_of(path))
     except (pa.ArrowException, OSError, ValueError) as error:
@@ -44,7 +44,7 @@ def check_written(folder: Folder, written: Written, count: int, transitions: int
 
 
 def check_read(folder: Folder, level: int, size: int, read: int) -> None:
-    """Raises EnvironmentProblem unless all states of a level were read."""
+    """Raise EnvironmentProblem unless all `size` states of a level were read."""
     if read != size:
         raise EnvironmentProblem(
             f"{folder.part('states', level)}: {read:,} of {size:,} states were read; either the folder was changed, "
@@ -53,10 +53,10 @@ def check_read(folder: Folder, level: int, size: int, read: int) -> None:
 
 
 def complete_levels(folder: Folder, marks: list[LevelMark], graded: bool) -> list[LevelMark]:
-    """The levels up to the first one that has lost states when it was written; the others are removed.
+    """Return the levels before the first one that lost states when it was written, and delete the rest.
 
-    `graded`: whether every transition leads to a state of the next level. Raises EnvironmentProblem for a level that
-    has changed since it was written.
+    `graded` says that every transition leads to a state of the next level. Raises EnvironmentProblem if a level has
+    changed since it was written.
     """
     for place, mark in enumerate(marks):
         part = folder.part("states", mark.level)
@@ -75,11 +75,11 @@ def complete_levels(folder: Folder, marks: list[LevelMark], graded: bool) -> lis
 
 
 def has_lost(part: Place, mark: LevelMark, graded: bool | None) -> bool:
-    """Whether a level written by an older version has lost states.
+    """Return whether a level written by an older version has lost states.
 
-    In a graded search, the column `ways` must add up to the number of transitions. Otherwise, or if `graded` is None
-    (unknown), only a missing file shows a loss: Spark writes one for each task with states, and always one for the
-    first task.
+    In a graded search, the column `ways` (incoming transitions) must add up to the number of transitions. Otherwise, or
+    if `graded` is None (unknown), only a missing file shows a loss: Spark writes one for each task with states, and
+    always one for the first task.
     """
     if not mark.transitions:
         return False
@@ -90,7 +90,7 @@ def has_lost(part: Place, mark: LevelMark, graded: bool | None) -> bool:
 
 
 def ways_in(file: Place) -> int:
-    """The sum of the column `ways` of a file of states."""
+    """Sum the column `ways` of a file of states."""
     try:
         batches = pq.ParquetFile(source_of(file)).iter_batches(columns=["ways"])
         return sum(pc.sum(batch.column(0)).as_py() or 0 for batch in batches)

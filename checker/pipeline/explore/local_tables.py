@@ -1,4 +1,4 @@
-"""The tables of local states, model states, packets and local steps, written by the driver, which interns them."""
+"""Write the tables of local states, model states, packets and local steps. The driver interns and writes these."""
 
 # mypy: disable-error-code="no-untyped-def"
 
@@ -28,14 +28,14 @@ from .shipping import look_up
 from .tables import schema_of
 
 REPEATING = {"event", "outcome", "violations", "message", "control"}
-"""Columns with few distinct values, for which Parquet's dictionaries are worth their time."""
+"""Columns with few distinct values, for which Parquet's dictionary encoding pays off."""
 
 
 class LocalTables:
-    """Writes what is new since the last level."""
+    """Writes the local objects that were interned since the previous level."""
 
     def __init__(self, space: StateSpace, names: LocalNames, bits: dict[str, int]) -> None:
-        """`bits`: property -> the bits that stand for it in flags."""
+        """`bits` maps each property name to its bit mask in the violation flags."""
         self.space = space
         self.names = names
         self.bits = bits
@@ -50,7 +50,7 @@ class LocalTables:
         }  # fmt: skip
 
     def write(self, folder: Folder, asked: Asked) -> None:
-        """Write all tables but the states, to be committed with the level."""
+        """Stage all tables except the states, to be committed with the level."""
         for table, columns in (
             ("locals", self._locals()), ("model_states", self._model_states()), ("packets", self._packets()),
             ("steps", self._steps(asked)), ("asked", asked_columns(asked, self.space.processes)),
@@ -64,7 +64,7 @@ class LocalTables:
         self.skip()
 
     def _violations(self, flags: Array) -> pa.Array:
-        """The names of the properties that the bits in `flags` mean."""
+        """Convert violation flags to comma-separated property names."""
         coded = pa.array(flags).dictionary_encode()
         values = coded.dictionary.to_pylist()
         texts = [", ".join(name for name, bits in self.bits.items() if bits & value) for value in values]
@@ -142,7 +142,7 @@ class LocalTables:
     def _steps_from(
         self, event: str, before: Array, first: Array, packets: Array | None = None, choices: Array | None = None
     ) -> pa.Table:
-        """The table rows for steps of one kind. `first` has each first step, or a negative code if there is none."""
+        """Return the rows for one kind of step. `first` holds each first step, or a negative code if there is none."""
         space = self.space
         index, step, alternative = all_alternatives(first, space.steps.alternative)
         there = step >= 0
@@ -179,7 +179,7 @@ def _count(facts: Any) -> int | None:
 
 
 def all_alternatives(first: Array, following: Array) -> tuple[Array, Array, Array]:
-    """For first steps, negative ones included, all alternatives: the index in `first`, the step, its place."""
+    """List every alternative of each first step (even negative ones) as arrays: index in `first`, step, position."""
     total = count_alternatives(first, following)
     index, step, place = (np.zeros(total, np.int32) for _ in range(3))
     list_alternatives(first, following, index, step, place)
@@ -188,7 +188,7 @@ def all_alternatives(first: Array, following: Array) -> tuple[Array, Array, Arra
 
 @kernel
 def count_alternatives(first, following):
-    """How many rows `list_alternatives` makes."""
+    """Return the number of rows that `list_alternatives` writes."""
     total = 0
     for index in range(len(first)):
         step = first[index]
@@ -201,7 +201,7 @@ def count_alternatives(first, following):
 
 @kernel
 def list_alternatives(first, following, indices, steps, places):
-    """Write all alternatives of each first step, one row each; a negative one has one row."""
+    """Write one row for each alternative of each first step. A negative first step gets a single row."""
     new = 0
     for index in range(len(first)):
         step = first[index]
@@ -217,7 +217,7 @@ def list_alternatives(first, following, indices, steps, places):
 
 @kernel
 def ones(word):
-    """The number of bits that are set."""
+    """Count the set bits of a word."""
     count = 0
     while word != np.uint64(0):
         word &= word - np.uint64(1)
@@ -227,7 +227,7 @@ def ones(word):
 
 @kernel
 def count_facts(begin, end, pasts, sends, held, locals, counts):
-    """For each local state the messages delivered, the messages held, and the facts that are required there."""
+    """Count each local state's delivered messages, held messages, and required (message, destination) pairs."""
     for local in range(begin, end):
         past = locals.past[local]
         for word in range(pasts.own.shape[1]):

@@ -1,8 +1,8 @@
-"""Names of local objects and of global states: 128-bit hashes of their contents, alike in every run.
+"""Fingerprints of local objects and global states: 128-bit hashes of their contents, identical in every run.
 
-A name is two 64-bit lanes, computed with different seeds. That of a model state or of what a model transmits is
-BLAKE2b of its JSON text; pasts, sends and local states mix the names of their parts; a global state adds up one mix
-for each process and each packet, so that it does not depend on the order in which packets are kept.
+A fingerprint (the tables call it a *name*) has two 64-bit *lanes* with different seeds. Model states and transmitted
+data use BLAKE2b of their JSON. Causal pasts, sends and local states mix the fingerprints of their parts. A global state
+sums one hash per process and per packet, so the order in which packets are stored does not matter.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -26,29 +26,29 @@ from ...trace.values import encode
 from .rows import Objects
 
 SEEDS = np.array([0x243F6A8885A308D3, 0x13198A2E03707344], np.uint64)
-"""One seed a lane: the first digits of pi."""
+"""One seed per lane: the first hexadecimal digits of pi's fraction."""
 
 
 class Names(NamedTuple):
-    """The names of entries 0 to size - 1 of one table, one row each: (high lane, low lane)."""
+    """The fingerprints of entries 0 to size - 1 of one table. Each row of `lanes` is (high lane, low lane)."""
 
     lanes: Array
     size: Array
 
 
 def no_names() -> Names:
-    """An empty list of names."""
+    """Return an empty table of fingerprints."""
     return Names(np.zeros((64, 2), np.uint64), np.zeros(1, np.int64))
 
 
 def make_room(names: Names, needed: int) -> None:
-    """Make room for `needed` names in all."""
+    """Grow the table so that it can hold `needed` fingerprints in total."""
     if len(names.lanes) < needed:
         names.lanes.resize((max(needed, len(names.lanes) * 3 // 2), 2), refcheck=False)
 
 
 class LocalNames:
-    """The names of everything interned in a space; `update` names what is new, in the order of interning."""
+    """The fingerprints of all objects interned in a state space. `update` hashes new ones in order of interning."""
 
     def __init__(self, space: StateSpace) -> None:
         self.space = space
@@ -60,7 +60,7 @@ class LocalNames:
         self._seen: tuple[Counter[str], Counter[str]] = (Counter(), Counter())
 
     def update(self) -> None:
-        """Name all entries that have no name yet."""
+        """Compute the fingerprints of all new entries."""
         space = self.space
         states = space.model.states[len(self.state_texts) :]
         self._name_texts(self.states, (text_of(state) for state in states), self.state_texts, self._seen[0])
@@ -79,7 +79,7 @@ class LocalNames:
         name_packets(SEEDS, space.packets, self.copies, self.sends, self.packets)
 
     def digest(self) -> str:
-        """A hexadecimal digest of all local states and packets, to detect a changed model."""
+        """Return a hexadecimal digest of all local states and packets, to detect a changed model."""
         total = hashlib.blake2b(digest_size=16)
         for names in (self.locals, self.packets):
             total.update(names.lanes[: names.size[0]].tobytes())
@@ -87,7 +87,7 @@ class LocalNames:
 
     @staticmethod
     def _name_texts(names: Names, texts: Iterable[str], kept: list[str], seen: Counter[str]) -> None:
-        """Hash values by their texts. Different values with equal texts still get different hashes."""
+        """Hash values by their JSON strings. Different values with equal strings still get different hashes."""
         for text in texts:
             digest = hashlib.blake2b(f"{text}#{seen[text]}".encode(), digest_size=16).digest()
             seen[text] += 1
@@ -98,23 +98,23 @@ class LocalNames:
 
 
 def text_of(value: Any) -> str:
-    """A model's value as JSON text, encoded as traces encode it (`checker.trace.values`)."""
+    """Return a model's value as a JSON string, encoded as in traces (`checker.trace.values`)."""
     return json.dumps(encode(value), separators=(",", ":"))
 
 
 def text_of_copy(copy: Packet | Signal) -> str:
-    """What a model transmits, as JSON text."""
+    """Return a packet or signal as a JSON string."""
     message = encode(copy.message) if isinstance(copy, Packet) else None
     return json.dumps([copy.sender, copy.to, message, encode(copy.control)], separators=(",", ":"))
 
 
 def collision_probability(states: int) -> float:
-    """An upper bound of the probability that any two of so many different states have one name."""
+    """Return an upper bound on the probability that any two of `states` distinct states share a fingerprint."""
     return min(1.0, states * (states - 1) / 2 / 2**128)
 
 
 def names_of_rows(rows: Array, space: Objects, local_names: Names, packet_names: Names) -> Array:
-    """The names (k, 2) of global states (k, width) of a space, or of what a worker knows of it."""
+    """Return the fingerprints (k, 2) of state vectors (k, width), given the driver's or a worker's local objects."""
     names = np.zeros((len(rows), 2), np.uint64)
     system = space.system
     name_rows(
@@ -126,13 +126,13 @@ def names_of_rows(rows: Array, space: Objects, local_names: Names, packet_names:
 
 @kernel
 def mix_name(hash, lanes, entry):
-    """One round for both lanes of a name."""
+    """Mix both lanes of an entry's fingerprint into `hash`."""
     return mix(mix(hash, lanes[entry, 0]), lanes[entry, 1])
 
 
 @kernel
 def mix_messages(seed, words, per_process):
-    """A hash of a set of messages, by their senders and numbers: slots depend on the bounds."""
+    """Hash a set of messages by sender and number, because their bit positions depend on the bounds."""
     total = np.uint64(0)
     for word in range(len(words)):
         rest = words[word]
@@ -147,8 +147,8 @@ def mix_messages(seed, words, per_process):
 
 @kernel
 def name_histories(seeds, pasts, sends, timelines, dest_bits, per_process, past_names, send_names, timeline_names):
-    """Name pasts, sends and timelines. Each entry refers only to entries that were interned before it, so whichever of
-    the three has its parts named goes next."""
+    """Fingerprint new causal pasts, sends and timelines. Each entry refers only to entries interned before it, so the
+    loop continues with whichever table's next entry has all its parts hashed."""
     moved = True
     while moved:
         moved = False
@@ -197,7 +197,7 @@ def name_histories(seeds, pasts, sends, timelines, dest_bits, per_process, past_
 
 @kernel
 def name_locals(seeds, held, locals, state_names, past_names, send_names, held_names, local_names):
-    """Name lists of held messages, then local states."""
+    """Fingerprint new lists of held messages, then new local states."""
     for new in range(held_names.size[0], held.size[0]):
         for lane in range(2):
             hash = mix(seeds[lane], 4)
@@ -217,7 +217,7 @@ def name_locals(seeds, held, locals, state_names, past_names, send_names, held_n
 
 @kernel
 def name_packets(seeds, packets, copy_names, send_names, packet_names):
-    """Name packets and signals; entry 0 stands for none."""
+    """Fingerprint new packets and signals. Entry 0 means "no packet"."""
     for new in range(packet_names.size[0], packets.size[0]):
         for lane in range(2):
             hash = mix(seeds[lane], 6)
@@ -230,8 +230,8 @@ def name_packets(seeds, packets, copy_names, send_names, packet_names):
 
 @kernel
 def name_rows(seeds, rows, count, processes, head, queued, channels, local_names, packet_names, out):
-    """The names of the first `count` rows, into `out` (count, 2). Where channels have an order, a packet counts with
-    its place in its channel."""
+    """Write the fingerprints of the first `count` state vectors into `out` (count, 2). If channels are ordered
+    (`queued`), each packet is hashed with its position in its channel."""
     for index in range(count):
         row = rows[index]
         for lane in range(2):

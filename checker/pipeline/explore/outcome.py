@@ -1,4 +1,4 @@
-"""One exploration on Spark from the question to the result."""
+"""The entry point of `precede explore`: run one exploration on Spark, from the verification problem to its `Result`."""
 
 from __future__ import annotations
 
@@ -43,12 +43,12 @@ if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
 MOST_IN_CYCLES = 5_000_000
-"""The most states for a search for fair cycles, which runs in the driver's memory."""
+"""The most states in which to search for fair cycles; that search runs in the driver's memory."""
 
 LOST = "{}: states of level {} were lost when it was written, so the search went on from the level before"
 
 NOT_SEARCHED = f"fair cycles are searched among {MOST_IN_CYCLES:,} states at most"
-"""Why Delivery is not decided where the state graph may have cycles."""
+"""Explains why Delivery stays undecided in a large state graph that may have cycles."""
 
 
 def question_of(
@@ -58,7 +58,7 @@ def question_of(
     scenario: Scenario | None,
     to_the_end: bool,
 ) -> dict[str, Any]:
-    """The question of an exploration, as stored in its folder."""
+    """Return the verification problem as it is stored in the exploration's folder."""
     return {
         "model": calls.loaded.name,
         "readings": calls.loaded.readings,
@@ -104,13 +104,12 @@ def explore_on_spark(
     on_progress: Callable[[str], None] | None = None,
     on_waiting: Callable[[str], None] | None = None,
 ) -> Result:
-    """Explore every run of the model within the bounds, level by level into the folder `out`, and judge the properties.
+    """Explore every run of the model within the bounds, level by level into the folder `out`, and check the properties.
 
-    What is in the folder already is taken over. `memory` is that of each executor, in bytes. The search ends when every
-    property is decided, unless `to_the_end`. Raises what `engine.explore` raises, UsageError for a folder of another
-    question, EnvironmentProblem where Spark or the folder fails. Levels of at most `few` states are looked up by the
-    driver alone. `start` gives another session than one of its own. `on_waiting` is told, again and again,
-    that no worker has taken the job.
+    Resumes from the levels already in `out`. Stops when every property is decided, unless `to_the_end`. `memory` is in
+    bytes per executor. The driver alone surveys levels of at most `few` states. `start` supplies another Spark session.
+    `on_waiting` is called repeatedly while no worker takes the job. Raises the errors of `engine.explore`, UsageError
+    if the folder holds another problem, and EnvironmentProblem if Spark or the folder fails.
     """
     check_options(master, memory)
     require_local(properties, "`precede explore`")
@@ -188,7 +187,7 @@ def explore_on_spark(
 
 
 def run_notes(run: SparkSearch) -> tuple[str, ...]:
-    """What a reader of the result should know about how it came about."""
+    """Return the caveats that accompany the result: hash collisions, memory measurement and resumption."""
     chance = collision_probability(run.states)
     notes: tuple[str, ...] = (
         f"states are told apart by 128-bit names (hashes); the probability of a collision is below {chance:.1g}",
@@ -200,7 +199,7 @@ def run_notes(run: SparkSearch) -> tuple[str, ...]:
 
 
 def lasso_of(run: SparkSearch) -> tuple[list[int], list[int]] | None:
-    """The actions that lead to a fair cycle without delivery, and those of the cycle; None without one."""
+    """Return the actions that lead to a fair cycle without delivery, and those of the cycle; None if there is none."""
     space, head = run.space, run.space.system.head
     halves = [run.new_rows(run.states), run.new_rows(run.states)]
     levels: list[list[int]] = [[], []]

@@ -1,4 +1,4 @@
-"""Rebuilds a shortest run to a state, by finding a predecessor in each earlier level."""
+"""Rebuild a shortest run to a state, by finding a predecessor in each earlier level."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ Name = tuple[int, int]
 def paths_to(
     wanted: set[tuple[Name, int]], collect: Callable[[int, Any], pa.Table | None]
 ) -> dict[tuple[Name, int], list[int]]:
-    """The actions from the initial state to each wanted state, given by its name and its level. `collect` gives the
-    answer of a task of `worker` about a level.
+    """Return the actions from the initial state to each wanted (fingerprint, level). `collect` runs a `worker` task on
+    a level and returns its output.
 
-    Of several predecessors the one of the smallest name is taken, so that the run is alike with any number of workers.
-    Levels are read one after the other, from the last one back.
+    Reads the levels one by one, backwards. Among several predecessors it takes the smallest fingerprint, so the run
+    does not depend on the number of workers.
     """
     here = {goal: goal[0] for goal in wanted}
     actions: dict[tuple[Name, int], list[int]] = {goal: [] for goal in wanted}

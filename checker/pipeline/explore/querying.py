@@ -1,4 +1,4 @@
-"""Questions in SQL about an exploration: its tables as views of one Spark session that can only read."""
+"""Run read-only SQL queries on an exploration, whose tables become views in a Spark session."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 VIEWS = {
     **{name: columns for name, columns in TABLES.items() if name != "asked"},
 }
-"""The tables that are there for questions; `levels` comes with them."""
+"""The tables that queries can use, in addition to `levels`."""
 
 LEVEL_COLUMNS = "level int, states long, transitions long, seconds double"
 LEVELS_SAY = {
@@ -33,7 +33,7 @@ LEVELS_SAY = {
     "seconds": "from the start of the run that wrote it",
 }
 LISTING = ("ShowTables", "ShowColumns", "ShowFunctions", "DescribeRelation")
-"""Commands that only list."""
+"""Commands that only list metadata, and are therefore allowed."""
 
 CALLING = re.compile(r"'(java_method|reflect|try_reflect)\(", re.IGNORECASE)
 COMMANDS = re.compile(
@@ -41,13 +41,13 @@ COMMANDS = re.compile(
     r"Repair|Script|Describe|Show|Call|Declare|Execute|Explain)\w*|\w+Command|\w+Statement))\b",
     re.MULTILINE,
 )
-"""The beginnings of lines of a parsed question, by Spark's names of its parts."""
+"""Matches a line of Spark's printed query plan whose node is a command or a script."""
 
 SETTINGS = {"spark.sql.shuffle.partitions": "4", "spark.sql.sources.parallelPartitionDiscovery.threshold": "100000"}
 
 
 class Answer(NamedTuple):
-    """Some rows, and whether they are all."""
+    """The first rows of a query's result. `complete` says that there are no more."""
 
     columns: list[str]
     rows: list[list[Any]]
@@ -63,7 +63,7 @@ def describe_tables() -> str:
 
 
 def whole_levels(path: Place) -> list[LevelMark]:
-    """The committed levels. Raises EnvironmentProblem for a folder that no exploration wrote, or that lacks states."""
+    """Return the committed levels. Raises EnvironmentProblem if the folder is no exploration or lacks states."""
     read_question(path)
     marks = level_marks(path)
     for mark in marks:
@@ -77,13 +77,13 @@ def whole_levels(path: Place) -> list[LevelMark]:
 
 
 def committed_parts(path: Place, table: str, levels: int) -> dict[int, Place]:
-    """The folders of a table by level, if `levels` levels are committed."""
+    """Return the folders of a table by level, given that `levels` levels are committed."""
     last = levels if table == "states" else levels - 1
     return {level: part for level in range(last) if (part := path / table / f"level={level}").is_dir()}
 
 
 def open_views(session: SparkSession, path: Place) -> None:
-    """Register the committed levels of a folder's tables as views. Raises what `whole_levels` raises."""
+    """Register the committed levels of each table as a view. Raises the errors of `read_verified_levels`."""
     marks = whole_levels(path)
     for name in VIEWS:
         parts = committed_parts(path, name, len(marks)).values()
@@ -100,7 +100,7 @@ def open_views(session: SparkSession, path: Place) -> None:
 
 
 def ask_sql(session: SparkSession, sql: str) -> DataFrame:
-    """The answer to a question that only reads. Raises UsageError, with Spark's own words, for any other."""
+    """Return the DataFrame of a read-only query. Raises UsageError for other statements, or with Spark's message."""
     from pyspark.errors import PySparkException
 
     try:
@@ -116,7 +116,7 @@ def ask_sql(session: SparkSession, sql: str) -> DataFrame:
 
 
 def _changing(plan: Any) -> str:
-    """The first part of a parsed query that could do more than read: a command, a script or a Java call; else ""."""
+    """Return the first plan node that could do more than read (a command, script or Java call), or ""."""
     if str(plan.nodeName()) in LISTING:
         return ""
     tree = str(plan.treeString())
@@ -125,7 +125,7 @@ def _changing(plan: Any) -> str:
 
 
 def first_rows(found: pa.Table, most: int) -> Answer:
-    """At most so many rows of a table."""
+    """Return at most `limit` rows of a table."""
     found = found.slice(0, most + 1)
     columns = [found.column(i).to_pylist() for i in range(found.num_columns)]
     rows = [list(row) for row in zip(*columns, strict=True)][:most]
@@ -158,7 +158,7 @@ def computed(frame: DataFrame) -> pa.Table:
 
 
 def cell(value: Any) -> str:
-    """One value of an answer as text on one line without control characters."""
+    """Format one value of a result on one line, without control characters."""
     from ...trace.values import printable
 
     if value is None:
@@ -171,7 +171,7 @@ def cell(value: Any) -> str:
 
 
 def _words(error: Any) -> str:
-    """Spark's message, its first lines in one."""
+    """Return the first lines of Spark's error message, joined into one."""
     try:
         text = str(error)
     except Exception:  # the session may be gone

@@ -1,4 +1,4 @@
-"""Global states between Arrow batches and the rows of numbers that kernels read (`engine.rows`)."""
+"""Convert global states between Arrow batches and the state vectors (`engine.rows`) that the kernels read."""
 
 # mypy: disable-error-code="no-untyped-def"
 
@@ -16,7 +16,7 @@ from ...errors import EnvironmentProblem
 
 
 class Objects(Protocol):
-    """The local objects of a space, or those that a worker knows."""
+    """The interned local states, causal pasts and packets: the driver's state space, or a worker's replica."""
 
     processes: int
     system: System
@@ -29,7 +29,7 @@ FOREIGN = "states that refer to nothing: this folder was changed or damaged; exp
 
 
 def lay_out(batch: pa.RecordBatch, known: Objects, width: int) -> Array:
-    """The rows of a batch of states, each `width` long. Raises EnvironmentProblem if the batch is damaged."""
+    """Convert a batch of states to state vectors of length `width`. Raises EnvironmentProblem if it is damaged."""
     locals_, faults, packets = (batch.column(name) for name in ("locals", "faults", "packets"))
     n = known.processes
     lengths = np.diff(packets.offsets.to_numpy())
@@ -47,7 +47,7 @@ def lay_out(batch: pa.RecordBatch, known: Objects, width: int) -> Array:
 
 
 def are_known(locals_: Array, packets: Array, faults: Array, known: Objects) -> bool:
-    """Whether all numbers mean local states of the right processes, packets, and counts of faults."""
+    """Return whether all local states exist at the right process, all packets exist, and no fault count is negative."""
     sizes = int(known.locals.size[0]), int(known.packets.size[0])
     if len(locals_) and not (locals_.min() >= 0 and locals_.max() < sizes[0]):
         return False
@@ -58,7 +58,7 @@ def are_known(locals_: Array, packets: Array, faults: Array, known: Objects) -> 
 
 
 def take_apart(rows: Array, names: Array, known: Objects) -> pa.RecordBatch:
-    """A batch of states out of rows and their names (k, 2)."""
+    """Build an Arrow batch of states from state vectors and their fingerprints (k, 2)."""
     n, head = known.processes, known.system.head
     count = len(rows)
     transit = rows[:, head:]
@@ -79,7 +79,7 @@ def take_apart(rows: Array, names: Array, known: Objects) -> pa.RecordBatch:
 
 @kernel
 def fill(rows, locals_, faults, packets, lengths, n, head):
-    """Write states into rows of zeros."""
+    """Write states into zero-initialised state vectors."""
     begin = 0
     for index in range(len(rows)):
         for process in range(n):

@@ -1,8 +1,9 @@
-"""Breadth-first search on Spark, level by level, with the states of a level in Parquet files.
+"""Breadth-first search on Spark, level by level, with the states of each level in Parquet files.
 
-Local states and packets are few, so the driver interns them and sends them to the workers (`shipping`). A level takes
-two jobs. The first *surveys* it for missing local steps, which the driver then computes. The second expands it and
-removes duplicates (`shuffle`). It surveys the level too, and is repeated in the rare case that more steps are missing.
+Local states and packets are few, so the driver interns them and sends them to the workers (`replication`). A level
+takes two jobs. The first *surveys* it for missing local steps, which the driver then computes. The second expands it
+and removes duplicates (`shuffle`). It surveys the level too, and is repeated in the rare case that more steps are
+missing.
 """
 
 from __future__ import annotations
@@ -41,13 +42,13 @@ FEW = 200_000
 """The driver processes levels of at most this many states itself; sending them would cost more."""
 
 STATES_A_TASK = 1_000_000
-"""About how many states one task reads, or brings together, at most."""
+"""The approximate maximum number of states that one task reads or gathers."""
 
 LOCALS_A_PART = 20_000
-"""With so many local states for each part of a level, they may choose the parts (`shuffle.Expansion`)."""
+"""The minimum number of local states per partition for partitioning by local state (`shuffle.Expansion`)."""
 
 FEWEST_A_TASK = 50_000
-"""Fewer states are not worth another task."""
+"""The minimum number of states that justifies another task."""
 
 Name = tuple[int, int]
 
@@ -56,7 +57,7 @@ Task = Callable[[Any], Callable[[Iterator[pa.RecordBatch]], Iterator[pa.RecordBa
 
 
 class SparkSearch(Search):
-    """Explores the levels in turn, each committed to the folder before the next begins."""
+    """Explores one level at a time, and commits each to the folder before it starts the next."""
 
     def __init__(
         self, space: StateSpace, decoder: Decoder, judge: UserJudge, watch: Watch, wanted: list[int], folder: Folder,
@@ -64,7 +65,7 @@ class SparkSearch(Search):
     ) -> None:  # fmt: skip
         super().__init__(space, decoder, judge, watch, wanted)
         self.folder = folder
-        self.few = max(1, few)  # the first level lets the driver compile for all
+        self.few = max(1, few)  # the driver takes the first level, and compiles the kernels for all
         self.workers = (self.new_worker(1), self.new_worker(1))
         self.names = LocalNames(space)
         self.local_tables = LocalTables(space, self.names, bits)
@@ -80,10 +81,10 @@ class SparkSearch(Search):
         self.tell: Callable[[str], None] | None = None
         self._unsent: list[Round] = []
         self.writes_small_levels = False
-        """Whether the driver writes small levels itself, so that Spark starts only for a large one. On a cluster Spark
-        writes every level: a worker that does not see the folder is then noticed at the first."""
+        """Whether the driver writes small levels itself, so that Spark starts only for a large one. On a cluster, Spark
+        writes every level, so that a worker that cannot see the folder is noticed at the first level."""
 
-    # ---- what is there already ----
+    # ---- resuming ----
 
     def restore(self, marks: list[LevelMark]) -> None:
         """Recompute the local objects of the committed levels, and restore their counts and violations."""
@@ -120,7 +121,7 @@ class SparkSearch(Search):
                 self.found_at[flag] = (high, low), mark.level - 1, action
 
     def _settle(self) -> None:
-        """Whether the search is over, and how deep it went."""
+        """Set `complete` and `depth` from the sizes of the levels."""
         last = len(self.sizes) - 1
         self.complete = self.sizes[last] == 0
         self.depth = last - 1 if self.complete else last
@@ -140,7 +141,7 @@ class SparkSearch(Search):
             self.tick(0, 0)
 
     def tick(self, done: int, tasks: int) -> None:
-        """Tell how far the search is, and how many tasks of the running job are done."""
+        """Report the progress of the search, and how many tasks of the running job are done."""
         if self.tell is not None:
             rate = (self.states - self._states_before) / max(self.watch.seconds, 0.1)
             self.tell(
@@ -160,7 +161,7 @@ class SparkSearch(Search):
         self.folder.commit(LevelMark(0, 1, 0, {}, self.names.digest(), round(self.watch.seconds, 3), 1))
 
     def _expand(self) -> bool:
-        """Make the next level; False when stopped before it is whole."""
+        """Compute and commit the next level. Return False if the search was stopped first."""
         number = len(self.sizes) - 1
         asked = Asked()
         findings, written = self.answers(number, survey), None
@@ -187,7 +188,7 @@ class SparkSearch(Search):
         return False
 
     def answers(self, number: int, task: Task) -> pa.Table | None:
-        """The answer of a task about all rows of a level; None when stopped. Few rows are not sent to workers."""
+        """Run `task` on all states of a level, in the driver if they are few. Return its output; None if stopped."""
         if self.sizes[number] <= self.few:
             return pa.Table.from_batches(task(self._here())(batches_in(self._files([number]))))
         with limit_only_asks():
@@ -196,7 +197,7 @@ class SparkSearch(Search):
         return None if batches is None else pa.Table.from_batches(batches)
 
     def _write_successors(self, number: int) -> tuple[pa.Table | None, Written | None]:
-        """Write the next level; return the survey of this one and what was written, both None when stopped."""
+        """Write the next level. Return the survey of this level and the counts written; both None if stopped."""
         earlier = [] if self.space.graded else list(range(number + 1))
         target, name = self.folder.writing("states").absolute(), uuid.uuid4().hex[:8]
         reports: list[Any] | None
@@ -217,7 +218,7 @@ class SparkSearch(Search):
         return findings, Written(sum(count.rows for count in counts), sum(count.ways for count in counts))
 
     def _tasks_for(self, states: int) -> int:
-        """How many tasks share so many states: a multiple of the cores, if each task then has enough to do."""
+        """Return how many tasks should share the states: a multiple of the cores, if each then has enough work."""
         cores = self.jobs.cores()
         return max(1, min(states // FEWEST_A_TASK, cores * -(-states // (cores * STATES_A_TASK))))
 
@@ -247,7 +248,7 @@ class SparkSearch(Search):
         return Room(self.space.most_packets, most, self.space.most_missing_pairs(most))
 
     def _compute(self, part: dict[str, Array]) -> bool:
-        """Compute the local steps that are asked for; False when interrupted."""
+        """Compute the local steps that a journal batch lists. Return False if interrupted."""
         return self.fill_in(missing_of(part, self.space.processes))
 
     def _reach(self, local: Array, packet: Array) -> None:
@@ -282,10 +283,10 @@ class SparkSearch(Search):
         self.states += count
         self._settle()
 
-    # ---- runs ----
+    # ---- counterexamples ----
 
     def schedule_to(self, hit: Hit) -> tuple[Schedule, Array, Array]:
-        """The run that shows a violation, and the rows before and after its last event."""
+        """Return the counterexample run for a violation, and the state vectors before and after its last event."""
         bit = next(bit for bit, other in self.hits.items() if other is hit)
         if bit not in self.found_at:
             return self.run_of([])
@@ -293,7 +294,7 @@ class SparkSearch(Search):
         return self.run_of(self.paths[name, level] + ([action] if action >= 0 else []))
 
     def find_paths(self, more: Iterable[tuple[Name, int]] = ()) -> None:
-        """Find the actions that lead to every violation (and to the states `more`, with their levels)."""
+        """Find the actions that lead to every violation, and to each (fingerprint, level) in `more`."""
         wanted = {(name, level) for name, level, _ in self.found_at.values()} | set(more)
         wanted -= self.paths.keys()
         self.paths |= paths_to(wanted, self.answers)

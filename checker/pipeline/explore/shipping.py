@@ -1,7 +1,7 @@
-"""Sends local states, packets and local steps to the workers, in increments called additions.
+"""Replicate the driver's local objects (local states, packets and local steps) to the workers in incremental updates.
 
-The driver interns local objects; a worker only looks them up. An addition holds the new entries of every array and the
-entries that changed since the last one; a worker applies those that it has not applied yet, in their order.
+Only the driver interns local objects; workers look them up. An update holds the new entries of every array and the
+entries that changed since the previous update. A worker applies, in order, the updates that it has not seen yet.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -34,15 +34,15 @@ SENT = {
     "joints": ("locals", "first", "hash"),
     "joint_steps": ("next", "more", "flags"),
 }
-"""The arrays that kernels of expansion read, by bundle; the others stay empty at workers."""
+"""The arrays that the expansion kernels read, by struct of arrays. All other arrays stay empty in workers."""
 
 CHANGING = ("sends", "internal", "fault", "flags")
-"""Arrays of `locals` whose entries change when their steps are computed."""
+"""The arrays of `locals` whose entries change when their steps are computed."""
 
 
 class Addition(NamedTuple):
-    """What came since the last addition. `pairs` (k, 2) and `steps_of` are (local state, packet) and its first step;
-    `changed` numbers older local states, and `changes` holds their arrays of `CHANGING`."""
+    """The changes since the previous update. `pairs` (k, 2) are (local state, packet), and `first_steps` their first
+    receive steps. `changed` lists older local states, and `changes` holds their new `MUTABLE_FIELDS`."""
 
     columns: dict[str, dict[str, Array]]
     pairs: Array
@@ -56,8 +56,8 @@ class Addition(NamedTuple):
 
 
 class Setting(NamedTuple):
-    """What a worker must know from the beginning: processes, words of a mask, the rules of the system, and the version
-    of precede that asks."""
+    """A worker's fixed configuration: the number of processes, the words per bit mask, the system's rules and script,
+    and the driver's version of precede."""
 
     processes: int
     words: int
@@ -67,7 +67,7 @@ class Setting(NamedTuple):
 
 
 class Shipper:
-    """Makes the additions of one space."""
+    """Builds the successive updates of one state space."""
 
     def __init__(self, space: StateSpace, names: LocalNames) -> None:
         self.space = space
@@ -76,8 +76,9 @@ class Shipper:
         self._named = (0, 0)
 
     def addition(self, pairs: Array, asked: Array, reached: tuple[Array, Array]) -> Addition:
-        """The next addition. Since the last one the steps of `pairs` (local state, packet) were computed, and others of
-        the local states `asked`, and local states and packets were `reached` for the first time."""
+        """Return the next update. Since the previous one, the driver computed the receive steps of `pairs` (local
+        state, packet) and other steps of the local states `expanded`, and first `reached` some local states and
+        packets."""
         space = self.space
         known = self._sizes["locals"]
         columns: dict[str, dict[str, Array]] = {}
@@ -102,10 +103,10 @@ class Shipper:
 
 
 class Known(Storage):
-    """The local objects that a worker knows."""
+    """A worker's copy of the local objects. `local_names` and `packet_names` hold their fingerprints."""
 
     def __init__(self, setting: Setting) -> None:
-        """Nothing is known but the rules. Raises EnvironmentProblem for those of another version."""
+        """Create an empty replica. Raises EnvironmentProblem if the driver runs another version of precede."""
         check_version(setting.tool)
         super().__init__(setting.processes, setting.words)
         self.processes, self.system, self.script = setting.processes, setting.system, setting.script
@@ -118,7 +119,7 @@ class Known(Storage):
             bundle.size[0] = 0
 
     def apply(self, addition: Addition) -> None:
-        """Add what an addition holds."""
+        """Apply the next update."""
         for name, columns in addition.columns.items():
             bundle: Any = getattr(self, name)
             begin = int(bundle.size[0])
@@ -147,24 +148,24 @@ class Known(Storage):
         self.applied += 1
 
     def tables(self, worker: Any) -> tuple[Any, ...]:
-        """The arguments that all kernels of expansion share, with the arrays of one worker (`engine.search`)."""
+        """Return the arguments that all expansion kernels share, with the buffers of `worker` (`engine.search`)."""
         return expansion_arguments(self, self, worker)
 
 
 class Here:
-    """Replaces `worker.Level` when the driver processes a level itself."""
+    """Stands in for `worker.WorkerContext` when the driver processes a level itself."""
 
     def __init__(self, space: StateSpace, names: LocalNames, room: Any) -> None:
         self._space, self._names = space, names
         self.room = room
 
     def open(self) -> Seen:
-        """The local objects."""
+        """Return a view of the driver's local objects."""
         return Seen(self._space, self._names)
 
 
 class Seen:
-    """The driver's local objects, with the interface of `Known` and separate `reached` marks."""
+    """The driver's local objects, with the interface of `Replica` and separate `reached` marks."""
 
     def __init__(self, space: StateSpace, names: LocalNames) -> None:
         self.space = space
@@ -176,12 +177,12 @@ class Seen:
         self.local_names, self.packet_names = names.locals, names.packets
 
     def tables(self, worker: Any) -> tuple[Any, ...]:
-        """As those of `Known`."""
+        """Return the arguments of the expansion kernels, like `Replica.tables`."""
         return expansion_arguments(self.space, self, worker)
 
 
 def extended(array: Array, begin: int, column: Array) -> Array:
-    """The array with a column written into it. One that is too short moves to a new array, which gets huge pages."""
+    """Write `column` at index `begin` and return the array. If too short, move it to a new one (with huge pages)."""
     end = begin + len(column)
     if len(array) < end:
         old, array = array, np.zeros((2 * end, *array.shape[1:]), array.dtype)
@@ -191,7 +192,7 @@ def extended(array: Array, begin: int, column: Array) -> Array:
 
 
 def put(array: Array, begin: int, column: Array) -> None:
-    """Write a column into an array that is enlarged in place."""
+    """Write `column` at index `begin`, enlarging the array in place if necessary."""
     end = begin + len(column)
     if len(array) < end:
         array.resize((max(end, len(array) * 3 // 2), *array.shape[1:]), refcheck=False)
@@ -200,14 +201,14 @@ def put(array: Array, begin: int, column: Array) -> None:
 
 @kernel
 def look_up(keys, values, pairs, found):
-    """The first step of every (local state, packet), which must be known."""
+    """Write the first step of each (local state, packet) pair into `found`. Every pair must be in the map."""
     for index in range(len(pairs)):
         found[index] = values[place_of(keys, pair_key(pairs[index, 0], pairs[index, 1]))]
 
 
 @kernel
 def enter(keys, values, pairs, found):
-    """Enter the first step of every (local state, packet) into a map with room."""
+    """Insert the first step of each (local state, packet) pair into a hash map that has enough capacity."""
     for index in range(len(pairs)):
         key = pair_key(pairs[index, 0], pairs[index, 1])
         place = place_of(keys, key)

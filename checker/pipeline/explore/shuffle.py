@@ -1,11 +1,11 @@
-"""How equal states meet: tasks sort successors into parts by a hash, and one task for each part writes each state once.
+"""Deduplicate successor states: tasks partition them by a hash, and one task per partition writes each state once.
 
-Spark moves the states as blocks of bytes, and never looks at a single one. A block is a sequence of records of 32-bit
-numbers: a length, then a row (`engine.rows`) without its final zeros. A negative length marks a state of an earlier
-level, which is not written again.
+Spark moves the states as opaque blocks of bytes. A block is a sequence of *records* of 32-bit numbers: a length, then a
+state vector (`engine.rows`) without its trailing zeros. A negative length marks a state of an earlier level, which is
+not written again.
 
-States that share their newest local state (the one with the highest number) share much of their history. They are kept
-side by side, so that the next expansion finds their local steps in the processor's cache.
+States that share their newest local state (the one with the highest number) share much of their history. They are
+stored side by side, so that the next expansion finds their local steps in the processor's cache.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -30,24 +30,24 @@ from .state_files import ROWS_A_BATCH, batches_in, write_states
 from .worker import Findings, expanded
 
 BYTES_AT_ONCE = 8 * 2**20
-"""A task hands its blocks to Spark when they have this size together."""
+"""A task passes its blocks to Spark when their total size reaches this many bytes."""
 
 NEIGHBOURS = 16
-"""So many consecutive local states choose the same part: they share a line of the processor's cache."""
+"""This many consecutive local states map to the same partition, because they share a cache line."""
 
 NEW, EARLIER = 1, -1
 """The sign of a record's length."""
 
 
 class Written(NamedTuple):
-    """What the tasks that wrote states report: how many, and the sum of their column `ways`."""
+    """The totals that writing tasks report: the states written, and their incoming transitions (column `ways`)."""
 
     rows: int
     ways: int
 
 
 class Share(NamedTuple):
-    """The files that one task reads: those of the level to expand, and those with states that are not new."""
+    """The input of one task: `files` of the level to expand, and `earlier` files of states already visited."""
 
     files: list[Place]
     earlier: list[Place]
@@ -55,10 +55,10 @@ class Share(NamedTuple):
 
 @dataclass(frozen=True)
 class Expansion:
-    """The two tasks that write the successors of a `worker.Level` into `folder`, in at most `parts` files.
+    """The map (`scatter`) and reduce (`gather`) tasks that write a level's successors to at most `parts` files.
 
-    `name` is in the names of the files, so that a late task of an abandoned job cannot replace one of them. With
-    `by_newest` the newest local state chooses the part; that spreads states evenly only if there are many local states.
+    `name` is part of each file name, so that a late task of an abandoned job cannot overwrite a file. With `by_newest`,
+    the newest local state selects the partition; this spreads states evenly only if there are many local states.
     """
 
     level: Any
@@ -68,7 +68,7 @@ class Expansion:
     by_newest: bool = False
 
     def scatter(self, share: Share) -> Iterator[tuple[int, Any]]:
-        """Blocks of records with the numbers of their parts, and last the survey of the share, which goes to part 0."""
+        """Yield (partition, block of records) pairs, and finally the survey of the input, addressed to partition 0."""
         known, findings = self.level.open(), Findings()
         blocks = [bytearray() for _ in range(self.parts)]
         for rows, sign in self._rows(share, known, findings):
@@ -85,7 +85,7 @@ class Expansion:
         yield 0, findings.rows(known)
 
     def _rows(self, share: Share, known: Known, findings: Findings) -> Iterator[tuple[Array, int]]:
-        """The rows to send; no more once a local step is missing, since the level will then be expanded again."""
+        """Yield the state vectors to send. Stop if a local step is missing, as the level will be redone."""
         is_whole = True
         for block in expanded(known, self.level.room, batches_in(share.files)):
             findings.add(block)
@@ -96,7 +96,7 @@ class Expansion:
             yield lay_out(batch, known, known.system.head + self.level.room.packets), EARLIER
 
     def gather(self, part: int, sent: Iterable[tuple[int, Any]]) -> Iterator[Written | pa.RecordBatch]:
-        """Write the new states of one part and report their number. Surveys are passed on."""
+        """Write the new states of one partition and yield their counts. Pass surveys through unchanged."""
         data = bytearray()
         for _, item in sent:
             if isinstance(item, pa.RecordBatch):
@@ -120,7 +120,7 @@ class Expansion:
 
 
 def distinct_records(records: Array) -> tuple[Array, Array]:
-    """Where each state that is of no earlier level first occurs in `records`, and how often it occurs."""
+    """Return the offset of the first occurrence of each new state in `records`, and how often it occurs."""
     count = count_records(records)
     table = np.zeros(1 << (count * 5 // 4).bit_length(), np.int32)
     found = np.empty((count, 2), np.int64)
@@ -131,7 +131,7 @@ def distinct_records(records: Array) -> tuple[Array, Array]:
 
 @inlined
 def hash_numbers(numbers, begin, end):
-    """A hash of `numbers[begin:end]`. Its upper half chooses the part, and its lower half the place in a table."""
+    """Hash `numbers[begin:end]`. The upper half selects the partition, and the lower half a hash table slot."""
     hash = np.uint64(0)
     for place in range(begin, end):
         hash = (hash + np.uint64(numbers[place]) + np.uint64(1)) * np.uint64(0x9E3779B97F4A7C15)
@@ -140,9 +140,9 @@ def hash_numbers(numbers, begin, end):
 
 @kernel
 def pack(rows, head, processes, sign, scratch, ends, records):
-    """Write rows as records, part after part. `ends` (zeros, one for each part) gets the end of each part.
+    """Write state vectors as records, by partition. `ends` (initially zeros) receives the end of each partition.
 
-    The newest of the local states of `processes` processes chooses the part, or with 0 processes the whole row.
+    The newest of the first `processes` local states selects the partition; if `processes` is 0, the whole vector does.
     """
     for index in range(len(rows)):
         length = head
@@ -169,7 +169,7 @@ def pack(rows, head, processes, sign, scratch, ends, records):
 
 @kernel
 def count_records(records):
-    """The number of records."""
+    """Count the records in a block."""
     count = start = 0
     while start < len(records):
         start += abs(records[start]) + 1
@@ -181,7 +181,7 @@ def count_records(records):
 def merge_records(records, table, found):
     """Write the start of each distinct record and its count (0 for an earlier state) into `found`; return how many.
 
-    `table` is zeros, more than there are records, and its length is a power of two.
+    `table` is a zeroed hash table whose length is a power of two greater than the number of records.
     """
     mask = len(table) - 1
     size = start = ahead = 0
@@ -214,7 +214,7 @@ def merge_records(records, table, found):
 
 @kernel
 def unpack(records, starts, rows):
-    """Write the records that begin at `starts` into rows of zeros."""
+    """Write the records that begin at `starts` into zero-initialised state vectors."""
     for index in range(len(starts)):
         for item in range(records[starts[index]]):
             rows[index, item] = records[starts[index] + 1 + item]

@@ -17,12 +17,12 @@ READ = pa.schema([field for field in schema_of("states") if field.name != "ways"
 
 
 def files_of(part: Place) -> list[Place]:
-    """The Parquet files of one level of a table."""
+    """Return the Parquet files of one level of a table."""
     return entries(part, "[!._]*.parquet")
 
 
 def batches_in(files: Iterable[Place]) -> Iterator[pa.RecordBatch]:
-    """The states in some files, without the column `ways`. Raises EnvironmentProblem for a missing or damaged file."""
+    """Yield the states in `files`, without the column `ways`. Raises EnvironmentProblem if a file is unreadable."""
     for file in files:
         try:
             with pq.ParquetFile(source_of(file), page_checksum_verification=True) as opened:
@@ -35,8 +35,8 @@ def batches_in(files: Iterable[Place]) -> Iterator[pa.RecordBatch]:
 
 
 def write_states(states: pa.Table, file: Place) -> None:
-    """Write states into a folder that the driver has made. Raises EnvironmentProblem."""
-    compressed = ("locals.list.element", "packets.list.element", "faults", "ways")  # names are random bits
+    """Write states to a file in a folder that the driver has created. Raises EnvironmentProblem."""
+    compressed = ("locals.list.element", "packets.list.element", "faults", "ways")  # fingerprints do not compress
     try:
         write_table(
             states, file, compression=dict.fromkeys(compressed, "zstd"), use_dictionary=["faults", "ways"],

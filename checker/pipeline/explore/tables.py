@@ -1,7 +1,8 @@
-"""The Parquet tables of an exploration, each with a column `level` besides those listed.
+"""The Parquet tables of an exploration: their schemas, and direct reading and writing of the files of global states.
 
-A level of `states` is the number of steps to them; a level of the other tables is that of the states in whose expansion
-the rows came up. Numbers of local states, packets and model states are alike in every exploration of one question.
+Every table also has a column `level`. For `states`, it is the distance from the initial state; for the other tables, it
+is the level whose expansion produced the row. Local states, packets and model states get the same numbers in every
+exploration of one problem. Column descriptions call a fingerprint a *name*.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ INT, LONG, TEXT, INTS = pa.int32(), pa.int64(), pa.string(), pa.list_(pa.int32()
 
 
 class Column(NamedTuple):
-    """One column: its name, its type, and what is in it."""
+    """The name, type and description of a column."""
 
     name: str
     type: pa.DataType
@@ -82,15 +83,15 @@ TABLES: dict[str, tuple[Column, ...]] = {
         Column("more", INTS, "the local states of all processes, or empty"),
     ),
 }
-"""By name. `asked` is all that is needed to compute everything local again, which is how an exploration is resumed."""
+"""The columns of each table. The journal, `asked`, suffices to recompute all local objects when resuming."""
 
 
 def schema_of(table: str) -> pa.Schema:
-    """The schema of the files of a table; `level` is in the names of their folders."""
+    """Return the schema of a table's files. It omits `level`, which is encoded in the folder names."""
     return pa.schema([(column.name, column.type) for column in TABLES[table]])
 
 
 def spark_schema_of(table: str) -> str:
-    """The same as Spark's text."""
+    """Return the schema of a table's files as a Spark DDL string."""
     names = {INT: "int", LONG: "long", TEXT: "string", INTS: "array<int>"}
     return ", ".join(f"`{column.name}` {names[column.type]}" for column in TABLES[table])

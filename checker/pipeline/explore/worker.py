@@ -1,7 +1,8 @@
-"""The tasks of Spark's workers: survey the states of a level, expand them, or search them for predecessors.
+"""The tasks of Spark's workers (survey a level, expand it, find predecessors), and the merging of their surveys.
 
-A worker process keeps the local objects that it knows (`shipping`) from task to task; one that was started anew applies
-all additions first. Nothing but the rows of the answer leaves a task, so a task may be repeated.
+A *survey* reports a level's missing local steps, violations and newly reached local objects. A worker process caches
+its replica of the local objects (`replication`) between tasks; a new process first applies all updates. A task has no
+effect besides its output rows, so Spark may safely repeat it.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from .shipping import Addition, Known, Setting
 PAIR, SENDS, OTHERS, JOINT, LENGTH, TRANSITIONS, REACHED_LOCAL, REACHED_PACKET, BIT = range(9)
 """The kinds of row in a survey, which has the columns kind, first, second, third and more.
 
-PAIR, SENDS, OTHERS and JOINT report missing local steps. LENGTH is the row length needed, TRANSITIONS a count.
+PAIR, SENDS, OTHERS and JOINT report missing local steps. LENGTH is the state vector length needed, TRANSITIONS a count.
 REACHED_LOCAL and REACHED_PACKET report new objects, and BIT + b a violation of property bit b.
 """
 
@@ -35,7 +36,7 @@ Batches = Iterator[pa.RecordBatch]
 
 
 class Room(NamedTuple):
-    """How much a row may hold and lead to: packets, successors, and pairs whose steps are missing."""
+    """Buffer sizes per state: packets in transit, successors, and (local state, packet) pairs with missing steps."""
 
     packets: int
     successors: int
@@ -43,7 +44,7 @@ class Room(NamedTuple):
 
 
 class Level:
-    """One level as a task sees it. `additions` are broadcasts, `setting` too; both are named by `run`."""
+    """A task's access to the local objects: the broadcast `setting` and `updates` of the search `run`, and sizes."""
 
     _known: tuple[str, Known] | None = None
 
@@ -54,7 +55,7 @@ class Level:
         self.room = room
 
     def open(self) -> Known:
-        """The local objects, up to the last addition."""
+        """Return this process's replica of the local objects, with all updates applied."""
         setting: Setting = self._setting.value
         if Level._known is None or Level._known[0] != self.run:
             Level._known = self.run, Known(setting)
@@ -67,7 +68,7 @@ class Level:
 
 
 class Block(NamedTuple):
-    """Some rows of a batch with their names, and what came of their expansion."""
+    """A block of expanded states: their fingerprints, and in `worker` the results of the expansion."""
 
     names: Array
     worker: Worker
@@ -75,18 +76,18 @@ class Block(NamedTuple):
 
     @property
     def new(self) -> Array:
-        """The rows of the successors."""
+        """The state vectors of the successors."""
         rows: Array = self.worker.successors.row[: self.worker.successors.size[0]]
         return rows
 
     @property
     def new_names(self) -> Array:
-        """Their names."""
+        """The fingerprints of the successors."""
         return names_of_rows(self.new, self.known, self.known.local_names, self.known.packet_names)
 
 
 def new_worker(processes: int, room: Room, rows: int, width: int) -> Worker:
-    """Working space to expand `rows` rows at a time."""
+    """Allocate the buffers to expand `rows` states at a time."""
     n, each = processes, room
 
     def count() -> Array:
@@ -110,7 +111,7 @@ def new_worker(processes: int, room: Room, rows: int, width: int) -> Worker:
 
 
 def expanded(known: Known, room: Room, batches: Iterable[pa.RecordBatch]) -> Iterator[Block]:
-    """Expand the rows of all batches, block by block. A violation is noted for the smallest name in its block."""
+    """Expand all states, block by block. A block attributes a violation to the smallest fingerprint that has it."""
     width = known.system.head + room.packets
     size = max(1, min(BLOCK, 200_000 // room.successors))
     worker = new_worker(known.processes, room, size, width)
@@ -135,7 +136,7 @@ def _expand(rows: Array, order: Array, known: Known, worker: Worker) -> None:
 
 
 def survey(level: Level) -> Callable[[Batches], Batches]:
-    """A task that reports a level's missing steps, violations and newly reached objects."""
+    """Return a task that reports a level's missing steps, violations and newly reached objects."""
 
     def survey_part(batches: Batches) -> Batches:
         found, known = Findings(), level.open()
@@ -147,7 +148,7 @@ def survey(level: Level) -> Callable[[Batches], Batches]:
 
 
 class Findings:
-    """What one task has found."""
+    """Accumulates the survey of one task: counts, missing local steps and violations."""
 
     def __init__(self) -> None:
         self.transitions = self.length = self.states = 0
@@ -155,7 +156,7 @@ class Findings:
         self.violations: dict[int, tuple[int, int, int]] = {}
 
     def add(self, block: Block) -> None:
-        """Add the results of a block. For each bit, keep the violation in the state with the smallest hash."""
+        """Add the results of a block. For each property bit, keep the violation with the smallest fingerprint."""
         missing, found = block.worker.missing, block.worker.found
         self.states += len(block.names)
         self.transitions += int(block.worker.successors.size[0])
@@ -173,7 +174,7 @@ class Findings:
                 self.violations[bit] = min(self.violations.get(bit, here), here)
 
     def rows(self, known: Known) -> pa.RecordBatch:
-        """Everything as one batch."""
+        """Return the survey as one Arrow batch."""
         kinds: list[Array] = []
         firsts: list[Array] = []
         seconds: list[Array] = []
@@ -212,7 +213,7 @@ class Findings:
 
 
 def distinct(found: list[Array], width: int) -> Array:
-    """The distinct entries of arrays (k, width) of natural numbers, in ascending order; (k,) for width 0."""
+    """Return the distinct entries of arrays (k, width) of natural numbers, sorted; the shape is (k,) for width 0."""
     if not found:
         return np.zeros((0, width) if width else 0, np.int32)
     entries = np.concatenate(found).astype(np.int32, copy=False)
@@ -224,7 +225,7 @@ def distinct(found: list[Array], width: int) -> Array:
 
 
 def predecessors(level: Level, targets: Array) -> Callable[[Batches], Batches]:
-    """The rows of a level that lead to the rows named in `targets` (k, 2), each with its target and action."""
+    """Return a task that finds the predecessors of the fingerprints `targets` (k, 2), each with target and action."""
 
     def search_part(batches: Batches) -> Batches:
         for block in expanded(level.open(), level.room, batches):

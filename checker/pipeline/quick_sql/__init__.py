@@ -1,6 +1,6 @@
-"""Common queries in Spark's SQL, answered by DuckDB, since Spark needs many seconds to start.
+"""Run common Spark SQL queries in DuckDB, because Spark takes many seconds to start.
 
-SQLGlot parses a query. Its own translation keeps neither Spark's types nor its names of columns, so `selects` and
-`terms` write DuckDB's SQL themselves. They take only what is known to mean the same in both, and resolve every name.
-Spark gets all other queries, and those that fail in DuckDB. Start at `answers`.
+SQLGlot parses the query. Its own translation preserves neither Spark's types nor its column names, so `selects` and
+`expressions` generate DuckDB SQL themselves. They accept only constructs known to mean the same in both dialects, and
+resolve every name. All other queries, and those that fail in DuckDB, go to Spark. Start reading at `runner`.
 """

@@ -1,4 +1,4 @@
-"""The tables of an exploration in DuckDB, and the answer to a query about them."""
+"""Expose the tables of an exploration to DuckDB, and run a translated Spark SQL query on them."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ LEVELS = {"level": INT, "states": LONG, "transitions": LONG, "seconds": DOUBLE}
 
 
 def quick_answer(folder: Path, sql: str, most: int | None, memory: int) -> pa.Table | None:
-    """The first `most` rows (None: all) of the answer to a query in Spark's SQL; None if Spark has to answer it.
+    """Return the first `limit` rows (None: all) of a Spark SQL query, or None if only Spark can run it.
 
-    Beyond `memory` bytes DuckDB uses temporary files. Raises EnvironmentProblem for a folder that no exploration wrote,
-    or that lacks states.
+    Beyond `memory` bytes, DuckDB spills to temporary files. Raises EnvironmentProblem if the folder is not an
+    exploration or lacks states.
     """
     if not (find_spec("duckdb") and find_spec("sqlglot")):  # an editable install that is older than its checkout
         return None
@@ -45,7 +45,7 @@ def quick_answer(folder: Path, sql: str, most: int | None, memory: int) -> pa.Ta
             if "interrupt" in str(error).lower():
                 raise KeyboardInterrupt from None
             return None
-        except (duckdb.Error, pa.ArrowException, OSError):  # Spark either computes it, or says what is wrong
+        except (duckdb.Error, pa.ArrowException, OSError):  # Spark will either compute it or report the error
             return None
     return answer.rename_columns([column.name for column in query.columns])
 
@@ -65,7 +65,7 @@ def _levels(marks: list[LevelMark]) -> Relation:
 
 
 def _union(types: dict[str, str], sources: list[str]) -> Relation:
-    """The rows of some queries, whose columns have these names and get these types."""
+    """Return the union of the `sources` queries, with their columns cast to `types`."""
     columns = [Term(f'CAST("{name}" AS {type})', type, name) for name, type in types.items()]
     nothing = "SELECT " + ", ".join(f'NULL AS "{name}"' for name in types) + " WHERE FALSE"
     selects = (f"SELECT {selection(columns)} FROM ({source})" for source in sources or [nothing])

@@ -1,4 +1,4 @@
-"""A SELECT of Spark's SQL in DuckDB's. No name of the user's reaches DuckDB: tables are t0, t1, columns c0, c1."""
+"""Translate a Spark SQL SELECT to DuckDB. No user identifier reaches DuckDB: tables become t0, t1, columns c0, c1."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from .terms import (
 PLAIN = re.compile(
     r"(?:'[^'\\\0$]*+'(?!\s*')|`\w++`|--[^\n\r\\$]*+(?![\r\\])|/(?!\*)|[\w\s,.()\[\]*+%<>=-]|!=)*+;?\s*", re.ASCII
 )
-"""Queries without escapes, variables, hints and rare operators, which the two parsers might read differently."""
+"""Matches queries without escapes, variables, hints or rare operators, which the two parsers might read differently."""
 
 BEFORE_BRACKETS = {
     *FUNCTIONS, "select", "distinct", "from", "join", "on", "using", "where", "by", "having", "as", "in", "over",
@@ -36,30 +36,30 @@ BEFORE_BRACKETS = {
 }  # fmt: skip
 OPERAND_ENDS = ("VAR", "IDENTIFIER", "NUMBER", "R_PAREN", "R_BRACKET", "END")
 OTHER_OPERATORS = re.compile(r"\b(isnull|notnull|mod|minus)\b", re.IGNORECASE)
-"""Words that only one of the two parsers may take for an operator."""
+"""Words that only one of the two parsers may treat as an operator."""
 
 JOINS = {
     "": "INNER", "INNER": "INNER", "CROSS": "INNER", "LEFT": "LEFT", "LEFT OUTER": "LEFT",
     "SEMI": "SEMI", "LEFT SEMI": "SEMI", "ANTI": "ANTI", "LEFT ANTI": "ANTI",
 }  # fmt: skip
 LONGEST = 20_000
-"""Characters of a query."""
+"""The most characters in a query to translate."""
 
 
 class Relation(NamedTuple):
-    """A query in DuckDB's SQL whose columns are c0, c1 and so on; `columns` has their types and Spark's names."""
+    """A DuckDB query whose columns are c0, c1 and so on. `columns` holds their types and their names in Spark."""
 
     sql: str
     columns: list[Term]
 
 
 def selection(terms: list[Term]) -> str:
-    """The list after SELECT."""
+    """Return the list after SELECT, with the terms named c0, c1 and so on."""
     return ", ".join(f"{term.sql} AS c{place}" for place, term in enumerate(terms))
 
 
 def translated(sql: str, tables: dict[str, Relation]) -> Relation:
-    """A query about these tables. Raises NeedsSpark for one that is not translated, or that may be wrong."""
+    """Translate a query on `tables`. Raises NeedsSpark if it is unsupported or possibly invalid."""
     require(len(sql) <= LONGEST and PLAIN.fullmatch(sql) and not OTHER_OPERATORS.search(sql))
     try:
         answer = Translation(tables).select(_parsed(sql), outermost=True)
@@ -75,7 +75,7 @@ def _parsed(sql: str) -> Any:
     logging.getLogger("sqlglot").setLevel(logging.CRITICAL)
     try:
         tokens, tree = sqlglot.tokenize(sql, read="spark"), sqlglot.parse_one(sql, read="spark")
-    except Exception:  # Spark says what is wrong
+    except Exception:  # Spark will report the syntax error
         raise NeedsSpark from None
     require(tokens and tokens[0].token_type.name in ("SELECT", "WITH") and tokens[-1].text != ",")
     for first, second in pairwise(tokens):
@@ -92,19 +92,19 @@ def _has(node: Any, *keys: str) -> bool:
 
 
 def _alias(alias: Any) -> str:
-    """The name that a table was given, without names for its columns."""
+    """Return a table alias in lower case, or "". Raises NeedsSpark if the alias also names columns."""
     return str(parts(alias, "this")[0].name).lower() if alias else ""
 
 
 @dataclass(frozen=True)
 class Translation:
-    """Translates queries about `tables`. Every method raises NeedsSpark for what it does not know."""
+    """Translates queries on `tables`. Every method raises NeedsSpark for an unsupported construct."""
 
     tables: dict[str, Relation]
     numbers: Iterator[int] = field(default_factory=count)
 
     def select(self, node: Any, outermost: bool = False) -> Relation:
-        """A SELECT with its WITH. Only the outermost one may have ORDER BY and LIMIT."""
+        """Translate a SELECT with its WITH clause. Only the outermost one may have ORDER BY and LIMIT."""
         require(node.key == "select")
         clauses = ("with_", "distinct", "expressions", "from_", "joins", "laterals", "where", "group", "having")
         common = parts(node, *clauses, *(("order", "limit") if outermost else ()))[0]
@@ -182,7 +182,7 @@ class Translation:
         return Term(f"unnest({scope.term(parts(node, 'this')[0], INTS).sql})", INT, "col")
 
     def _groups(self, node: Any, terms: list[Term], scope: Scope, outputs: Scope) -> list[Term]:
-        """The keys of GROUP BY. A name means a column of the input before one of the output."""
+        """Translate the GROUP BY keys. A name refers to an input column in preference to an output column."""
         keys, by_all = parts(node.args["group"], "expressions", "all")
         require(len(terms) == len(node.expressions))
         if by_all:
@@ -225,7 +225,7 @@ class Translation:
         return f"({relation.sql}) AS {name}", columns
 
     def _join(self, join: Any, left: list[Column]) -> tuple[str, list[Column]]:
-        """One more table. The columns of USING come first, and only once."""
+        """Translate one join. The columns of USING come first in the result, and only once."""
         this, on, using, side, kind = parts(join, "this", "on", "using", "side", "kind")
         kind = JOINS.get(f"{side or ''} {kind or ''}".strip().upper())
         require(kind)

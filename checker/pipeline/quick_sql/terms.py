@@ -1,4 +1,4 @@
-"""Expressions of Spark's SQL in DuckDB's, each with the type and the column name that Spark gives it."""
+"""Translate Spark SQL expressions (SQLGlot nodes) to DuckDB, keeping Spark's types and column names."""
 
 from __future__ import annotations
 
@@ -9,24 +9,24 @@ from typing import Any, NamedTuple
 INT, LONG, DOUBLE, TEXT, TRUTH, INTS = "INTEGER", "BIGINT", "DOUBLE", "VARCHAR", "BOOLEAN", "INTEGER[]"
 WHOLE = (INT, LONG)
 NUMBERS = (*WHOLE, DOUBLE)
-"""From the narrowest to the widest."""
+"""Ordered from the narrowest type to the widest."""
 
 ARITHMETIC = {"add": "+", "sub": "-", "mul": "*", "div": "/", "mod": "%"}
 COMPARISONS = {"eq": "=", "neq": "<>", "lt": "<", "lte": "<=", "gt": ">", "gte": ">="}
 AGGREGATES = ("count", "sum", "avg", "min", "max")
 FUNCTIONS = (*AGGREGATES, "size", "array_contains", "explode", "round", "abs", "length", "coalesce")
-"""Only these spellings: the parser merges functions that Spark names differently."""
+"""The supported functions, in exactly these spellings: SQLGlot merges functions that Spark names differently."""
 
 LONGEST_TERM = 2**20
-"""Characters of a translation. It repeats divisors, so nested ones would grow exponentially."""
+"""The most characters in a translation. Divisors are repeated, so nested divisions would grow exponentially."""
 
 
 class NeedsSpark(Exception):
-    """The query has a part that is not translated."""
+    """The query contains a construct that is not translated, so Spark must run it."""
 
 
 class Term(NamedTuple):
-    """An expression and its type in DuckDB's SQL, and its name in Spark's answer (None: unknown)."""
+    """A translated expression: its SQL and type in DuckDB, and its column name in Spark (None: unknown)."""
 
     sql: str
     type: str
@@ -34,7 +34,7 @@ class Term(NamedTuple):
 
 
 class Column(NamedTuple):
-    """A column that a query can name, and the name of its table. A `hidden` one is found only with that name."""
+    """A column in scope, with the name of its table. A `hidden` column needs to be qualified by that name."""
 
     table: str
     term: Term
@@ -48,24 +48,24 @@ def require(condition: object) -> None:
 
 
 def parts(node: Any, *names: str) -> list[Any]:
-    """The named parts of a parsed node, None for an absent one. Raises NeedsSpark if the node has any other part."""
+    """Return the named children of a node (None if absent). Raises NeedsSpark if the node has any other child."""
     require(all(name in names or not value for name, value in node.args.items()))
     return [node.args.get(name) for name in names]
 
 
 def natural(node: Any) -> int | None:
-    """The number of a node that consists of digits; else None."""
+    """Return the value of a node that is an unsigned integer literal, otherwise None."""
     is_digits = node is not None and node.key == "literal" and not node.is_string and node.this.isdigit()
     return int(node.this) if is_digits and len(node.this) < 20 else None
 
 
 def quoted(text: str) -> str:
-    """A text as a literal of DuckDB."""
+    """Return a string as a DuckDB literal."""
     return "'" + text.replace("'", "''") + "'"
 
 
 def alike(*terms: Term) -> list[Term]:
-    """Terms converted to their common type: all are numbers, or all are texts."""
+    """Cast the terms to their widest type. Raises NeedsSpark unless all are numbers or all are strings."""
     types = {term.type for term in terms}
     require(types == {TEXT} or types <= set(NUMBERS))
     widest = max(types, key=(*NUMBERS, TEXT).index)
@@ -88,24 +88,24 @@ def _number(value: int | None) -> Term:
 
 @dataclass(frozen=True)
 class Scope:
-    """The columns that expressions can name. `subquery` translates a query of one column that names none of them."""
+    """The columns that expressions may refer to. `subquery` translates an uncorrelated query of one column."""
 
     columns: list[Column]
     subquery: Callable[[Any], Term]
 
     def matches(self, name: str, table: str = "") -> list[Column]:
-        """The columns that a name may mean; upper and lower case are the same."""
+        """Return the columns that a name may refer to, ignoring case."""
         named = [column for column in self.columns if (column.term.name or "").lower() == name.lower()]
         return [column for column in named if (column.table == table.lower() if table else not column.hidden)]
 
     def find(self, name: str, table: str = "") -> Term:
-        """The one column that a name means. Raises NeedsSpark."""
+        """Return the only column that a name refers to. Raises NeedsSpark if there is not exactly one."""
         found = self.matches(name, table)
         require(name and len({column.term.sql for column in found}) == 1)
         return found[0].term
 
     def term(self, node: Any, *types: str) -> Term:
-        """The translation of an expression, which must have one of the `types` if any are given. Raises NeedsSpark."""
+        """Translate an expression, which must have one of `types` if any are given. Raises NeedsSpark."""
         require(node is not None)
         found = self._value(node) or self._arithmetic(node) or self._function(node) or self._condition(node)
         require((not types or found.type in types) and len(found.sql) <= LONGEST_TERM)
@@ -240,7 +240,7 @@ class Scope:
 
 
 def sort_keys(order: Any, sql_of: Callable[[Any], str]) -> list[str]:
-    """The keys of an ORDER BY (or of None), each with its direction and the place of nulls."""
+    """Translate the keys of an ORDER BY node (or None), each with its direction and the position of nulls."""
     keys = [parts(key, "this", "desc", "nulls_first") for key in parts(order, "expressions")[0]] if order else []
     return [
         f"{sql_of(key)} {'DESC' if down else 'ASC'} NULLS {'FIRST' if first else 'LAST'}" for key, down, first in keys

@@ -1,5 +1,5 @@
-"""The papers' simulation studies: what control information costs at scale, under workloads that are drawn from seeds.
+"""The papers' simulation studies: measure the cost of control information at scale, under seeded random workloads.
 
-`workload` says what is sent when and arrives when; `simulation` runs any model under it in Python; `kernels` runs
-seven algorithms compiled; `points` and `job` distribute runs over Spark; `claims` and `answers` judge what comes out.
+`workload` generates the sends and arrivals. `simulation` runs any model on them in Python; `kernels` runs seven
+compiled algorithms. `points` and `job` distribute runs over Spark; `claims` and `result_tables` evaluate the results.
 """

@@ -1,4 +1,4 @@
-"""The tables that answer a study's questions: means over seeds with half their 95 % confidence intervals."""
+"""Build the result tables of each study. A cell is a mean over seeds with half its 95 % confidence interval."""
 
 from __future__ import annotations
 
@@ -18,19 +18,19 @@ from .studies import LARGE, LOADS, RATIOS, SIZES, VARIATIONS, thresholds_of
 
 
 class Table(NamedTuple):
-    """A question, and its answer in rows; the first row names the columns."""
+    """A titled result table. The first row holds the column headings."""
 
     title: str
     rows: list[list[str]]
 
 
 def answers(study: str, rows: Rows) -> list[Table]:
-    """The tables of a study, on what there is of its points."""
+    """Return the non-empty tables of a study, computed from its finished points."""
     return [table for table in TABLES[study](rows) if len(table.rows) > 1]
 
 
 UNMEASURED = "not measured"
-"""In a table: the point is there, and nothing was measured of this figure."""
+"""The cell for a point that is finished, but has no measurement of the metric."""
 
 
 def _cell(rows: Rows, figure: Figure, digits: int = 2) -> str:
@@ -41,7 +41,7 @@ def _cell(rows: Rows, figure: Figure, digits: int = 2) -> str:
 
 
 def _gain(one: Rows, other: Rows) -> str:
-    """The wait under one algorithm by that under another."""
+    """Format the ratio of the mean wait under one algorithm to that under another."""
     try:
         return paired(one, other, "wait", lambda x, y: x / y if y else None).text(3)
     except NothingMeasured:
@@ -79,7 +79,7 @@ def _sa(rows: Rows) -> list[Table]:
 
 
 def _sa_group(group: str, rows: Rows) -> list[Table]:
-    """The four open questions, for one delay."""
+    """Return the tables on the four open questions of Sanchez and Alvarez, for one mean delay."""
     names = list(thresholds_of(4))
     extras = [["n", *(f"K = {name}" for name in names)]]
     volume = [["n", *(f"K = {name}" for name in names), "ks", "jang", "rst"]]
@@ -152,8 +152,8 @@ TABLES: dict[str, Callable[[Rows], list[Table]]] = {"jang": _jang, "prs": _prs, 
 
 
 def judged_groups(study: str, rows: Rows) -> dict[str, Rows]:
-    """The rows on which the claims about Figures 2 and 3 are judged, by group, the base first: of Jang's study each
-    group by itself, of PRS's each form with RST and Jang."""
+    """Return the sets of rows on which to evaluate the claims about Jang's Figures 2 and 3. Study jang has one per
+    group, the base first. Study prs has one per PRS variant, combined with the rows of RST and Jang."""
     there = rows.values("group") if len(rows) else []
     if study == "jang":
         return {group: rows.where(group=group) for group in ("base", *VARIATIONS) if group in there}

@@ -12,7 +12,7 @@ Floats = NDArray[np.float64]
 
 
 def in_order(channel: Ints, arrived: Floats, kind: str) -> Floats:
-    """When the copies arrive; on fifo channels none before an earlier one of its channel."""
+    """Return the arrival times. On FIFO channels, delay each copy until its channel's earlier ones have arrived."""
     if kind == "unordered":
         return arrived
     order = np.argsort(channel, kind="stable")
@@ -25,18 +25,18 @@ def in_order(channel: Ints, arrived: Floats, kind: str) -> Floats:
 
 
 def ranks(dest: Ints, arrived: Floats, n: int) -> Ints:
-    """Of each copy, how many arrive before it at its destination."""
+    """Return, for each copy, how many copies arrive before it at its destination."""
     order = np.argsort(arrived, kind="stable")
     return places(dest[order], n)[np.argsort(order, kind="stable")]
 
 
 def grouped(kind: Ints) -> Ints:
-    """The places of all members of group 0 in their order, then those of group 1, ..."""
-    return np.argsort(kind.astype(np.int16), kind="stable")  # which is done by radix, in linear time
+    """Return the indices of the members of group 0 in order, then those of group 1, and so on."""
+    return np.argsort(kind.astype(np.int16), kind="stable")  # a radix sort, in linear time
 
 
 def places(kind: Ints, n: int) -> Ints:
-    """Of each member its place, from 0, among those of its group."""
+    """Return each element's index, from 0, among the members of its group."""
     starts = np.concatenate([[0], np.cumsum(np.bincount(kind, minlength=n))])
     order = grouped(kind)
     place = np.empty(len(kind), dtype=np.int64)
@@ -45,7 +45,7 @@ def places(kind: Ints, n: int) -> Ints:
 
 
 def masks(chosen: NDArray[Any], n: int) -> NDArray[np.uint64]:
-    """The destinations of each message as bits."""
+    """Return the destinations of each message as a bit set."""
     words = (n + 63) // 64
     if chosen.ndim == 1:
         mask = np.zeros((len(chosen), words), np.uint64)
@@ -57,7 +57,7 @@ def masks(chosen: NDArray[Any], n: int) -> NDArray[np.uint64]:
 
 
 def events(sent: Floats, arrived: Floats) -> Ints:
-    """Sends and arrivals in order of time; at one time sends go first, then as they are numbered."""
+    """Merge sends (m) and arrivals (~c) by time. At equal times, sends come first, then lower numbers."""
     time = np.concatenate([sent, arrived])
     what = np.concatenate([np.arange(len(sent)), ~np.arange(len(arrived))])
     return what[np.argsort(time, kind="stable")].astype(np.int64)

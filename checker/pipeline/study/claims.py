@@ -1,8 +1,8 @@
-"""The claims of Jang et al. about their Figures 2 and 3 (C-J-F1 to F7, C-J-B3), judged on results.
+"""Evaluate the claims of Jang et al. about their Figures 2 and 3 (registry ids C-J-F1 to F7, C-J-B3) on simulations.
 
-Every criterion is on means over seeds, with 95 % confidence intervals over the seeds (of differences: paired by seed).
-A claim holds if its criterion does for every number of processes and every load that it is about. One seed has no
-interval, so it decides nothing.
+Every criterion uses means over seeds with 95 % confidence intervals; comparisons are paired by seed. A claim holds if
+its criterion holds for every number of processes and every load that it covers. A single seed gives no interval, so it
+decides nothing. *Dependents* are the paper's unit of control information (the column `units`).
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ BREAK_EVEN = 4 / 6
 
 @dataclass(frozen=True)
 class Judgement:
-    """What became of a claim: its verdict (holds, fails, undecided where an interval reaches over the limit or there is
-    one seed only, no data) and the figures that say why."""
+    """The verdict on a claim, and in `figures` the numbers behind it. The verdict is holds, fails, no data, or
+    undecided (an interval contains the limit, or there is only one seed)."""
 
     claim: str
     criterion: str
@@ -31,12 +31,12 @@ class Judgement:
 
 
 class NoPoint(LookupError):
-    """A claim needs a point that is not there."""
+    """A claim needs a simulation point that is not finished."""
 
 
 @dataclass(frozen=True)
 class Claim:
-    """A claim, the criterion by which it is judged, and the function that does so."""
+    """A paper's claim, its statistical criterion, and a function that returns (verdict, supporting numbers)."""
 
     id: str
     statement: str
@@ -45,8 +45,8 @@ class Claim:
 
 
 def judged(rows: Rows, missing: int = 0) -> list[Judgement]:
-    """All claims on the rows of one group of the study, of which so many points are `missing`: then nothing is decided,
-    since a claim is about all of them."""
+    """Evaluate all claims on the rows of one group. If any points are `missing`, no claim is decided, because each
+    claim is about all points."""
     results = []
     for claim in CLAIMS:
         try:
@@ -77,7 +77,7 @@ def _ratio(rows: Rows, one: str, other: str, load: str, n: int, figure: str) -> 
 
 
 def _both(estimates: list[tuple[str, Estimate]], limit: float, below: bool = True) -> tuple[str, str]:
-    """Whether all estimates are below (or above) a limit; the nearest to it is shown."""
+    """Check that all intervals lie below (or above) `limit`. Return the verdict, and a text on the worst estimate."""
     sign = 1 if below else -1
     verdicts = [
         UNDECIDED if e.seeds < 2
@@ -92,7 +92,7 @@ def _both(estimates: list[tuple[str, Estimate]], limit: float, below: bool = Tru
 
 
 def _alone(estimates: Iterable[Estimate]) -> str:
-    """Said where a mean is that of one seed."""
+    """Return a remark if any estimate comes from a single seed, otherwise ""."""
     return "; one seed has no interval" if any(e.seeds < 2 for e in estimates) else ""
 
 
@@ -134,7 +134,7 @@ def _every_sender(rows: Rows) -> tuple[str, str]:
 
 
 def _by_destination(row: Row) -> float | None:
-    """Dependents of a copy by destinations of a send; None where nothing was sent in the time measured."""
+    """Return a copy's dependents divided by a send's destinations; None if no send was measured."""
     return row["units"] / row["copies_per_send"] if row["copies_per_send"] else None
 
 
@@ -143,7 +143,7 @@ def _more_than_destinations(rows: Rows) -> tuple[str, str]:
 
 
 def _sizes(rows: Rows) -> tuple[str, str]:
-    """RST has 4 bytes and PRS 6 by the byte model, so what is to be measured is Jang's."""
+    """Check Jang's bytes per dependent. The byte model fixes those of RST at 4 and those of PRS at 6."""
     verdict, figures = _both(_jang_means(rows, lambda row: row["bytes"] / row["units"]), 6.0, below=False)
     return verdict, f"RST 4, PRS 6 bytes; Jang {figures}"
 

@@ -1,4 +1,4 @@
-"""How the kernels of the study are compiled (`checker.engine.compiled`), and what they all use."""
+"""Numba decorators (from `checker.engine.compiled`) and array helpers that all compiled simulation algorithms share."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from typing import Any
 from ...engine.compiled import flat, kernel
 
 part = kernel
-"""A function that is compiled as part of the kernels that call it."""
+"""Decorator for a helper function that is compiled as part of the kernels that call it."""
 
 
 @part
 def copy(target: Any, source: Any) -> None:
-    """Copy a vector or, row by row, a matrix; compiled faster than an assignment of slices."""
+    """Copy a vector or matrix element by element, which compiles faster than a slice assignment."""
     new, old = flat(target), flat(source)
     for x in range(len(new)):
         new[x] = old[x]
@@ -20,6 +20,6 @@ def copy(target: Any, source: Any) -> None:
 
 @part
 def clear(target: Any) -> None:
-    """Set a vector to 0."""
+    """Set all elements of a vector to 0."""
     for x in range(len(target)):
         target[x] = 0

@@ -1,4 +1,4 @@
-"""Random numbers: streams that depend on a seed and a process only, and delays that depend on a count only."""
+"""Reproducible random numbers: one stream per seed, process and purpose, and delays computed by hashing a counter."""
 
 from __future__ import annotations
 
@@ -13,30 +13,30 @@ from .compiled import part
 Floats = NDArray[np.float64]
 
 INTERVALS, COUNTS, DESTINATIONS, DELAYS, DEPENDENCES = range(5)
-"""What a stream is for."""
+"""The purposes that a random stream can have."""
 
 EXPONENTIAL, CONSTANT, UNIFORM, HEAVY = range(4)
 SHAPES = {"exponential": EXPONENTIAL, "constant": CONSTANT, "uniform": UNIFORM, "heavy": HEAVY}
-"""The distributions by name: exponential; constant; uniform between 0 and twice the mean; heavy-tailed: Pareto with
-shape 2.1, which has a mean and a finite variance and whose largest values are far from the mean."""
+"""The distributions by name. "uniform" ranges from 0 to twice the mean. "heavy" is Pareto with shape 2.1, which has a
+finite mean and variance, but whose largest values lie far from the mean."""
 PARETO = 2.1
 
 
 def stream(seed: int, process: int, purpose: int) -> np.random.Generator:
-    """A stream of its own for each seed, process and purpose: Philox, keyed by a hash of the three."""
+    """Return an independent Philox generator, keyed by a hash of the seed, the process and the purpose."""
     return np.random.Generator(np.random.Philox(np.random.SeedSequence([seed, process, purpose])))
 
 
 @part
 def fold(a: int, b: int, c: int) -> Any:
-    """64 well mixed bits of three whole numbers (the finaliser of SplitMix64, after each)."""
+    """Hash three integers to 64 bits, applying the SplitMix64 finaliser after each."""
     x = mixed(np.uint64(0x9E3779B97F4A7C15), np.int64(a))
     return mixed(mixed(x, np.int64(b)), np.int64(c))
 
 
 @part
 def mixed(x: Any, y: Any) -> Any:
-    """64 bits of `x` and one number more."""
+    """Mix the integer `y` into the 64-bit hash `x`."""
     x = (x ^ np.uint64(y)) + np.uint64(0x9E3779B97F4A7C15)
     x = (x ^ (x >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
     x = (x ^ (x >> np.uint64(27))) * np.uint64(0x94D049BB133111EB)
@@ -45,7 +45,7 @@ def mixed(x: Any, y: Any) -> Any:
 
 @part
 def shaped(u: float, shape: int, mean: float) -> float:
-    """The value of a distribution with this mean where its distribution function is `u`, 0 <= u < 1."""
+    """Return the `u`-quantile (0 <= u < 1) of the distribution `shape` with the given mean."""
     if shape == EXPONENTIAL:
         return -math.log1p(-u) * mean
     if shape == UNIFORM:
@@ -57,13 +57,13 @@ def shaped(u: float, shape: int, mean: float) -> float:
 
 @part
 def drawn_delay(seed: int, channel: int, count: int, shape: int, mean: float) -> float:
-    """The delay of packet `count` on a channel that the workload does not know of, such as an extra message."""
+    """Return the delay of a channel's `count`-th packet that is not in the workload, such as a signal."""
     u = (fold(seed, channel, count) >> np.uint64(11)) * (1.0 / 9007199254740992.0)
     return shaped(u, shape, mean)
 
 
 def many(generator: np.random.Generator, size: int, shape: str, mean: float) -> Floats:
-    """`size` values of a distribution with this mean."""
+    """Draw `size` values from the distribution `shape` with the given mean."""
     u = generator.random(size)
     if shape == "exponential":
         return -np.log1p(-u) * mean

@@ -1,5 +1,7 @@
-"""The points of a study on Spark: group by group as the study names them, the heavy ones first; each is kept as soon as
-it is finished."""
+"""Run the points (single simulations) of a study on Spark, and save each as soon as it finishes.
+
+Points run group by group, the most expensive first.
+"""
 
 from __future__ import annotations
 
@@ -23,9 +25,9 @@ if TYPE_CHECKING:
 
 POLL_SECONDS = 0.2
 LEAST_TASKS = 60
-"""Tasks have so much of the work at most, where that is not one point."""
+"""No task gets more than 1 / `MIN_TASKS` of the work, unless it is a single point."""
 Report = Callable[[int, int, float], None]
-"""Told the points finished, all points and the seconds since the start."""
+"""Receives the number of finished points, the total number, and the seconds since the start."""
 
 
 def run_points(
@@ -36,10 +38,10 @@ def run_points(
     report: Report = lambda finished, points, seconds: None,
     session: SparkSession | None = None,
 ) -> int:
-    """Run those points that `out` does not have yet, and return how many these were.
+    """Run the points that `out` does not have yet, and return their number.
 
-    `out` must be seen by all workers under this name. `session`: one that is running already. What is finished stays
-    when the run is broken off. Raises EnvironmentProblem where Spark, or a point, fails.
+    All workers must see `out` under this path. `session` is an already running session to use. Finished points survive
+    an interruption. Raises EnvironmentProblem if Spark or a point fails.
     """
     try:
         folder(out).mkdir(parents=True, exist_ok=True)
@@ -58,7 +60,7 @@ def run_points(
 
 
 def _run(session: SparkSession, missing: Sequence[Point], out: Place, total: int, report: Report) -> None:
-    """One job with a task for each heavy point and for each few light ones, watched by what is finished."""
+    """Run one Spark job over the missing points, and report progress by polling for their result files."""
     wanted = {point.key for point in missing}
     before = total - len(missing)
     tasks = [[json.dumps(point.as_dict()) for point in few] for few in shares(missing)]
@@ -93,7 +95,7 @@ def _run(session: SparkSession, missing: Sequence[Point], out: Place, total: int
 
 
 def shares(points: Sequence[Point]) -> list[list[Point]]:
-    """The points in tasks, in their order: a heavy point is a task, light ones make one together."""
+    """Group consecutive points into tasks: an expensive point alone, cheap points together."""
     most = sum(point.weight for point in points) / LEAST_TASKS
     tasks: list[list[Point]] = []
     weight = most
@@ -107,7 +109,7 @@ def shares(points: Sequence[Point]) -> list[list[Point]]:
 
 
 def run_and_keep(texts: list[str], out: Place, tool: str) -> None:
-    """A task: run the points that `texts` describe, and keep their rows in `out`. `tool` is the driver's version."""
+    """Run one task: simulate the points given as JSON `texts` and save their rows. `tool` is the driver's version."""
     check_version(tool)
     if not folder(out).is_dir():
         raise EnvironmentProblem(f"a worker cannot write {out}: {SHARED}")

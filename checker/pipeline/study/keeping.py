@@ -1,4 +1,4 @@
-"""The folder of a study: what was asked for, so that it can be resumed, judged and drawn again."""
+"""The output folder of a study, which stores its settings for resuming, evaluating and plotting it later."""
 
 from __future__ import annotations
 
@@ -20,10 +20,9 @@ LARGEST = 1 << 20
 
 
 def open_study(out: Place, settings: Settings) -> list[Point]:
-    """Note the settings in `out`, and return the points. A folder that holds a study is taken up again if it is the
-    same one, with as many seeds or more. It is noted as one of the base only if that is asked for and no point of
-    anything else is there.
-    """
+    """Save the settings in `out`, and return the study's points. An existing folder is resumed if it holds the same
+    study and `settings` has at least as many seeds. The saved `base_only` is true only if it is requested and no point
+    outside the base group is finished."""
     if out.exists() and not out.is_dir():
         raise UsageError(f"--out {out}: not a folder")
     kept = settings
@@ -58,7 +57,7 @@ def _document(settings: Settings) -> dict[str, Any]:
 
 
 def load_settings(out: Place) -> Settings:
-    """The settings of the study in `out`. Raises EnvironmentProblem where there is none."""
+    """Read the settings of the study in `out`. Raises EnvironmentProblem if there is none."""
     data = read_bytes(out / NAME, "study", LARGEST)
     try:
         found = json.loads(data)
@@ -71,8 +70,8 @@ def load_settings(out: Place) -> Settings:
 
 
 def load_rows(out: Place, base_only: bool = False) -> tuple[Settings, Rows, int]:
-    """The settings, the rows of the points that are finished, and how many are not; of the base if only that is asked
-    for."""
+    """Return the settings, the rows of the finished points, and the number of unfinished points. `base_only` restricts
+    them to the base group."""
     settings = load_settings(out)
     settings = replace(settings, base_only=settings.base_only or base_only)
     points = settings.points()
@@ -81,6 +80,6 @@ def load_rows(out: Place, base_only: bool = False) -> tuple[Settings, Rows, int]
 
 
 def missing_points(settings: Settings, rows: Rows) -> dict[str, int]:
-    """How many points of each group are not among the rows."""
+    """Count, for each group, the points that have no row."""
     there = {row["key"] for row in rows.rows}
     return dict(Counter(point.group for point in settings.points() if point.key not in there))

@@ -1,4 +1,8 @@
-"""RST and PRS compiled: matrices of counters, kept by destination so that what is compared lies side by side."""
+"""Compiled RST (Raynal, Schiper, Toueg) and PRS (Prakash, Raynal, Singhal), implementing `kernel_interface`.
+
+Their counter matrices are indexed by destination first, so that compared values are adjacent in memory. Labels such as
+s1 and d1 name the steps of the algorithms in `models/`.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +21,7 @@ Counts = NDArray[np.int32]
 
 
 class RST(NamedTuple):
-    """SENT[p, l, k]: messages from k to l known at p to be sent; ST[slot]: what a message carries; DELIV[p, k]."""
+    """SENT[p, l, k]: sends from k to l known at p. ST[slot]: a message's SENT. DELIV[p, k]: p's deliveries from k."""
 
     SENT: Counts
     ST: Counts
@@ -25,13 +29,13 @@ class RST(NamedTuple):
 
 
 def rst(schedule: Schedule, slots: int) -> RST:
-    """The initial state: all counters are 0."""
+    """Return RST's initial state, in which all counters are 0."""
     n = schedule.processes
     return RST(np.zeros((n, n, n), np.int32), np.zeros((slots, n, n), np.int32), np.zeros((n, n), np.int32))
 
 
 def rst_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
-    """s1, s2."""
+    """Attach the sender's matrix to message m, and count its copies as sent (steps s1, s2)."""
     n = schedule.processes
     copy(a.ST[slot], a.SENT[i])
     for c in range(schedule.first[m], schedule.first[m + 1]):
@@ -41,7 +45,7 @@ def rst_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None
 
 
 def rst_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
-    """d1."""
+    """Return a sender whose earlier message j still lacks, or READY (step d1)."""
     for k in range(schedule.processes):
         if a.ST[slot, j, k] > a.DELIV[j, k]:
             return k
@@ -49,7 +53,7 @@ def rst_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int
 
 
 def rst_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
-    """d3 to d5."""
+    """Merge the message's matrix into j's, and count the delivery (steps d3 to d5)."""
     SENT, ST = flat(a.SENT[j]), flat(a.ST[slot])
     for x in range(len(SENT)):
         SENT[x] = max(SENT[x], ST[x])
@@ -60,7 +64,7 @@ def rst_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> Non
 
 
 def rst_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
-    """Of the counters that are not 0: (k, l, count)."""
+    """Hash the message's non-zero counters as triples (sender, destination, count)."""
     total = np.uint64(0)
     for d in range(schedule.processes):
         for k in range(schedule.processes):
@@ -73,13 +77,13 @@ register(RST, send=rst_send, blocker=rst_blocker, deliver=rst_deliver, digest=rs
 
 
 UNITES, LEARNS, PRUNES, LESS = range(4)
-"""What a form of PRS does, by readings PRS-2 to PRS-4: unite in s3 and d4 (PRS-2b) instead of replacing; d3; d6; carry
-nothing about the other destinations (PRS-4b, d)."""
+"""Indices into `PRS.form`, the flags that readings PRS-2 to PRS-4 set: unite rather than replace in s3 and d4 (PRS-2b);
+learn deliveries (d3); prune (d6); carry nothing about the message's other destinations (PRS-4b, d)."""
 
 
 class PRS(NamedTuple):
-    """CB[p, d, k]: the count of the pair (k, count) in CB[d] of p, 0 for none; CBM[slot]: what a message carries;
-    DELIV[p, l, k]: the last message of k known at p to be delivered at l; form: what is done, see UNITES."""
+    """PRS's state. CB[p, d, k]: the count in the pair (k, count) of p's causal barrier for d, or 0. CBM[slot]: a
+    message's barriers. DELIV[p, l, k]: k's last message that p knows l delivered. form: flags, see `UNITES`."""
 
     CB: Counts
     CBM: Counts
@@ -88,7 +92,7 @@ class PRS(NamedTuple):
 
 
 def prs(schedule: Schedule, slots: int, readings: tuple[str, ...] = ()) -> PRS:
-    """The initial state: nothing is known. `readings`: those that are not the default, such as PRS-2b."""
+    """Return PRS's empty initial state. `readings` lists the non-default readings, such as PRS-2b."""
     n, changed = schedule.processes, set(readings)
     return PRS(
         np.zeros((n, n, n), np.int32),
@@ -104,7 +108,7 @@ def prs(schedule: Schedule, slots: int, readings: tuple[str, ...] = ()) -> PRS:
 
 
 def prs_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
-    """s1 to s3."""
+    """Attach the sender's barriers to message m, and enter m into those of its destinations (steps s1 to s3)."""
     CB, CBM = flat(a.CB[i]), flat(a.CBM[slot])
     pairs = np.int32(0)
     for x in range(len(CB)):
@@ -126,7 +130,7 @@ def prs_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None
 
 @part
 def filled(row: Any) -> Any:
-    """Pairs in CB[d]."""
+    """Count the pairs in one causal barrier CB[d]."""
     pairs = np.int32(0)
     for k in range(len(row)):
         pairs += np.int32(row[k] > 0)
@@ -134,7 +138,7 @@ def filled(row: Any) -> Any:
 
 
 def prs_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
-    """d1."""
+    """Return a sender whose message in the barrier for j is still undelivered, or READY (step d1)."""
     for k in range(schedule.processes):
         if a.CBM[slot, j, k] > a.DELIV[j, j, k]:
             return k
@@ -142,7 +146,7 @@ def prs_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int
 
 
 def prs_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
-    """d2 to d6."""
+    """Record the delivery, merge the message's barriers into j's, and prune them (steps d2 to d6)."""
     x, n = schedule.number[m], schedule.processes
     a.DELIV[j, j, i] = x
     for k in range(n if a.form[LEARNS] else 0):
@@ -161,7 +165,7 @@ def prs_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> Non
 
 
 def prs_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
-    """Of the pairs: (d, k, count)."""
+    """Hash the pairs that the copy carries as triples (destination, sender, count)."""
     total = np.uint64(0)
     for d in range(schedule.processes):
         addressed = (schedule.mask[m, d >> 6] >> np.uint64(d & 63)) & np.uint64(1) != np.uint64(0)

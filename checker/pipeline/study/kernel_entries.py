@@ -1,4 +1,11 @@
-"""KS and Jang compiled: what a copy carries and how large it is; the lists themselves are in `kernel_lists`."""
+"""Compiled KS (Kshemkalyani, Singhal) and Jang, implementing `kernel_interface`. Step labels are those of the papers.
+
+Both keep a list of entries (s, t, D): message t of sender s may still be undelivered at the processes in the bit set D.
+Lists are sorted by (s, t). A message stores the sender's list from before the send; the part on each copy follows from
+its destinations, Dests. KS reduces D separately for each copy, and purges after adding its own entry. Jang removes the
+destinations from all copies alike and lists what each must wait for in DC; its step R8 also removes ids from older
+entries.
+"""
 
 from __future__ import annotations
 
@@ -14,19 +21,19 @@ from .workload import Schedule
 
 
 class KS(NamedTuple):
-    """LOG and O_M."""
+    """KS's state: the log of each process (LOG) and the entries on each message (O_M)."""
 
     entries: Entries
 
 
 class Jang(NamedTuple):
-    """CI and CI_m."""
+    """Jang's state: the causal information of each process (CI) and on each message (CI_m)."""
 
     tuples: Entries
 
 
 def ks(schedule: Schedule, slots: int, room: int) -> KS:
-    """The initial state: an empty entry (s, 0) of every sender."""
+    """Return KS's initial state, an empty entry (s, 0) for every sender. `room` is the capacity of each list."""
     entries = entries_of(schedule, slots, room)
     n = schedule.processes
     entries.key[:, :, :n] = np.arange(n) << 32
@@ -35,12 +42,12 @@ def ks(schedule: Schedule, slots: int, room: int) -> KS:
 
 
 def jang(schedule: Schedule, slots: int, room: int) -> Jang:
-    """The initial state: no tuples."""
+    """Return Jang's initial state, with empty lists. `room` is the capacity of each list."""
     return Jang(entries_of(schedule, slots, room))
 
 
 def ks_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
-    """Procedure SND."""
+    """Attach the sender's log to message m, record the sizes of its copies, and update the log (procedure SND)."""
     e = a.entries
     size = keep(e, i, slot)
     if size >= 0:
@@ -50,7 +57,7 @@ def ks_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
 
 @part
 def ks_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> None:
-    """The sizes of all copies: what all carry, and what is on the copy to d because d is in D."""
+    """Record each copy's size: the part common to all copies, plus the part that d gets because d is in some D."""
     words, Dests = e.D.shape[3], schedule.mask[m]
     units = ids = entries = filled = senders = 0
     for d in range(schedule.processes):
@@ -89,7 +96,7 @@ def ks_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> N
 
 @part
 def ks_units(e: Any, Dests: Any, slot: int, begin: int, end: int) -> int:
-    """nd of one sender as far as it is on all copies; that on the copy to d alone is added to its scratch."""
+    """Return one sender's units (nd, distinct destinations) common to all copies; add each copy's own to `scratch`."""
     common = 0
     for w in range(len(Dests)):
         union = np.uint64(0)
@@ -104,28 +111,28 @@ def ks_units(e: Any, Dests: Any, slot: int, begin: int, end: int) -> int:
 
 
 def ks_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
-    """RCV(1)."""
+    """Return a sender whose earlier message j still lacks, or READY (step RCV(1))."""
     return blocked(a.entries, j, slot)
 
 
 def ks_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
-    """RCV(2) to RCV(5)."""
+    """Merge the copy's entries into j's log (steps RCV(2) to RCV(5))."""
     merged(a.entries, schedule, j, i, m, slot, True)
 
 
 def ks_failed(a: Any) -> bool:
-    """Whether a list was too long."""
+    """Return whether a list exceeded its capacity."""
     return a.entries.flag[0] != 0
 
 
 def ks_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
-    """Of O_M for j: (s, t, 0) of every entry and (s, t, 1 + d) of every id."""
+    """Hash O_M on the copy to j: (s, t, 0) for each entry, and (s, t, 1 + d) for each destination d in it."""
     return of_entries(a.entries, schedule, j, m, slot, True)
 
 
 @part
 def of_entries(e: Any, schedule: Any, j: int, m: int, slot: int, ks: bool) -> Any:
-    """The digest of the entries on the copy of m to j."""
+    """Return the digest of the entries on the copy of m to j."""
     total = np.uint64(0)
     for x in range(e.held[slot]):
         k, t = e.held_key[slot, x] >> 32, e.held_key[slot, x] & 0xFFFFFFFF
@@ -142,7 +149,7 @@ register(KS, send=ks_send, blocker=ks_blocker, deliver=ks_deliver, digest=ks_dig
 
 
 def jang_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
-    """Procedure SEND."""
+    """Attach the sender's list to message m, record the sizes of its copies, and update the list (procedure SEND)."""
     e = a.tuples
     size = keep(e, i, slot)
     if size >= 0:
@@ -152,7 +159,7 @@ def jang_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> Non
 
 @part
 def jang_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> None:
-    """The sizes of all copies: the tuples of CI_m are the same on all, the pairs of DC are counted by destination."""
+    """Record each copy's size. All copies carry the same CI_m; the delivery constraints (DC) differ by destination."""
     words, Dests = e.D.shape[3], schedule.mask[m]
     tuples = ids = filled = senders = 0
     clear(e.scratch[0])
@@ -182,22 +189,22 @@ def jang_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) ->
 
 
 def jang_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
-    """R1."""
+    """Return a sender whose earlier message j still lacks, or READY (step R1)."""
     return blocked(a.tuples, j, slot)
 
 
 def jang_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
-    """R3 to R9."""
+    """Merge the copy's entries into j's list (steps R3 to R9)."""
     merged(a.tuples, schedule, j, i, m, slot, False)
 
 
 def jang_failed(a: Any) -> bool:
-    """Whether a list was too long."""
+    """Return whether a list exceeded its capacity."""
     return a.tuples.flag[0] != 0
 
 
 def jang_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
-    """Of CI_m as those of KS; and (n + k, t, 0) of every pair in DC_m."""
+    """Hash CI_m as `ks_digest` does, and add (n + k, t, 0) for each delivery constraint (k, t) in DC_m."""
     e = a.tuples
     total = of_entries(e, schedule, j, m, slot, False)
     for x in range(e.held[slot]):

@@ -1,4 +1,7 @@
-"""GK compiled: two matrices of counters, kept by destination; a send may depend on the latest event of its process."""
+"""Compiled GK, which orders messages by semantic dependence rather than causality; it implements `kernel_interface`.
+
+A send may depend on the latest event of its process. Labels such as E1 and R1 name the paper's steps.
+"""
 
 from __future__ import annotations
 
@@ -15,8 +18,9 @@ from .workload import Schedule
 
 
 class GK(NamedTuple):
-    """PREV, CONC[p, l, k]: messages from k to l sent up to MCV and after it; SP, SC[slot]: of a message; DELIV[p, k];
-    event[p], MCV[p]: the number of the latest event of p, and of the latest that semantically precedes (GK-5a)."""
+    """GK's state. event[p]: p's latest event. MCV[p]: its latest event that semantically precedes (reading GK-5a).
+    PREV, CONC[p, l, k]: sends from k to l up to MCV, and after it. SP, SC[slot]: a message's PREV and CONC. DELIV[p,
+    k]."""
 
     PREV: NDArray[np.int32]
     CONC: NDArray[np.int32]
@@ -28,7 +32,7 @@ class GK(NamedTuple):
 
 
 def gk(schedule: Schedule, slots: int) -> GK:
-    """The initial state: no event yet."""
+    """Return GK's initial state, before any event."""
     n = schedule.processes
     return GK(
         np.zeros((n, n, n), np.int32),
@@ -42,7 +46,7 @@ def gk(schedule: Schedule, slots: int) -> GK:
 
 
 def gk_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
-    """E1 to E7."""
+    """Move CONC into PREV if the send depends on a new event, then attach both matrices to m (steps E1 to E7)."""
     n = schedule.processes
     depends_on = a.event[i] if len(schedule.dependent) > 0 and schedule.dependent[m] else 0
     a.event[i] += 1
@@ -61,7 +65,7 @@ def gk_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
 
 
 def gk_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
-    """R1."""
+    """Return a sender whose semantically earlier message j still lacks, or READY (step R1)."""
     for k in range(schedule.processes):
         if a.SP[slot, j, k] > a.DELIV[j, k]:
             return k
@@ -69,7 +73,7 @@ def gk_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
 
 
 def gk_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
-    """R3 to R8; the copies of m are counted for the time of R7 on what m carries, of which other copies are in use."""
+    """Merge m's matrices into j's (steps R3 to R8). SC counts m only temporarily, as other copies share the slot."""
     a.event[j] += 1
     for c in range(schedule.first[m], schedule.first[m + 1]):
         a.SC[slot, schedule.dest[c], i] += 1
@@ -84,7 +88,7 @@ def gk_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None
 
 
 def gk_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
-    """Of the counters that are not 0: (k, l, count) of SP and (n + k, l, count) of SC."""
+    """Hash the non-zero counters: (k, l, count) for SP, and (n + k, l, count) for SC."""
     n = schedule.processes
     total = np.uint64(0)
     for d in range(n):

@@ -20,9 +20,9 @@ ONE = np.uint64(1)
 
 
 class Entries(NamedTuple):
-    """Of process p, in buffer turn[p] of two: size[., p] entries, key s * 2^32 + t, set of ids D. Of a message in
-    `slot`: held entries, its keys and sets. last[p, k]: SR or DLV, the last message of k delivered at p. scratch: of
-    counts by destination; flag[0]: 1 when a list became too long."""
+    """All entry lists. Process p's list is double-buffered in half turn[p]: size[., p] entries with key s * 2^32 + t
+    and bit set D. A message's list: held[slot] entries in held_key and held_D. last[p, k]: k's last message delivered
+    at p (SR or DLV in the papers). scratch: counters by destination. flag[0]: 1 after a list overflowed."""
 
     key: NDArray[np.int64]
     D: NDArray[np.uint64]
@@ -37,7 +37,7 @@ class Entries(NamedTuple):
 
 
 def entries_of(schedule: Schedule, slots: int, room: int) -> Entries:
-    """Empty lists with room for so many entries each."""
+    """Allocate empty lists that hold up to `capacity` entries each."""
     n, words = schedule.processes, schedule.mask.shape[1]
     return Entries(
         np.zeros((2, n, room), np.int64),
@@ -55,7 +55,7 @@ def entries_of(schedule: Schedule, slots: int, room: int) -> Entries:
 
 @part
 def ones(x: Any) -> Any:
-    """How many bits of a word are set."""
+    """Count the set bits of a word."""
     x = x - ((x >> np.uint64(1)) & np.uint64(0x5555555555555555))
     x = (x & np.uint64(0x3333333333333333)) + ((x >> np.uint64(2)) & np.uint64(0x3333333333333333))
     x = (x + (x >> np.uint64(4))) & np.uint64(0x0F0F0F0F0F0F0F0F)
@@ -64,13 +64,13 @@ def ones(x: Any) -> Any:
 
 @part
 def has(D: Any, d: int) -> bool:
-    """Whether d is in a set."""
+    """Return whether process d is in the bit set D."""
     return (D[d >> 6] >> np.uint64(d & 63)) & ONE != np.uint64(0)
 
 
 @part
 def empty(D: Any) -> bool:
-    """Whether a set is empty."""
+    """Return whether the bit set D is empty."""
     for w in range(len(D)):
         if D[w] != np.uint64(0):
             return False
@@ -79,7 +79,7 @@ def empty(D: Any) -> bool:
 
 @part
 def blocked(e: Any, j: int, slot: int) -> int:
-    """RCV(1) and R1: a sender of which a message to j is named that is not delivered there."""
+    """Return the sender of an entry that names j and is still undelivered there, or READY (RCV(1), R1)."""
     word, bit, last = j >> 6, ONE << np.uint64(j & 63), e.last[j]
     keys, D = e.held_key[slot], e.held_D[slot]
     for x in range(e.held[slot]):
@@ -90,7 +90,7 @@ def blocked(e: Any, j: int, slot: int) -> int:
 
 @part
 def keep(e: Any, i: int, slot: int) -> int:
-    """The list of i as the message in `slot` keeps it; its length, or -1 where there is no room for another entry."""
+    """Copy i's list to the message in `slot`. Return its length, or -1 if the list has no space for another entry."""
     turn = e.turn[i]
     size = e.size[turn, i]
     if size + 1 >= e.key.shape[2]:
@@ -104,9 +104,9 @@ def keep(e: Any, i: int, slot: int) -> int:
 
 @part
 def sent(e: Any, schedule: Any, i: int, m: int, size: int, own_purged: bool) -> None:
-    """SND(3) to SND(5), S2, S3 and S5: the list without Dests and what is empty and old, and the entry of m.
+    """Remove Dests from the sender's entries, purge old empty ones, and add m's entry (SND(3) to SND(5); S2, S3, S5).
 
-    KS purges when the entry of m is in (`own_purged`), Jang before.
+    KS purges after adding the entry of m (`own_purged`), and Jang before.
     """
     old, new = e.turn[i], 1 - e.turn[i]
     A, AD, C, CD, Dests = e.key[old, i], e.D[old, i], e.key[new, i], e.D[new, i], schedule.mask[m]
@@ -132,7 +132,7 @@ def sent(e: Any, schedule: Any, i: int, m: int, size: int, own_purged: bool) -> 
 
 @part
 def appended(C: Any, CD: Any, at: int, key: int, D: Any) -> int:
-    """Put an entry at place `at`; the place after it."""
+    """Write an entry at index `at` of the keys C and sets CD, and return the next index."""
     C[at] = key
     for w in range(len(D)):
         CD[at, w] = D[w]
@@ -141,7 +141,7 @@ def appended(C: Any, CD: Any, at: int, key: int, D: Any) -> int:
 
 @part
 def merged(e: Any, schedule: Any, j: int, i: int, m: int, slot: int, ks: bool) -> None:
-    """RCV(2) to RCV(5), R3 to R9: sender by sender, the list of j and what the copy of m carries become one."""
+    """Merge the entries on the copy of m into j's list, sender by sender (RCV(2) to RCV(5); R3 to R9)."""
     e.last[j, i] = schedule.number[m]
     old, new = e.turn[j], 1 - e.turn[j]
     size, held, room, at = e.size[old, j], e.held[slot], e.key.shape[2], 0
@@ -176,11 +176,11 @@ def united(
     A: Any, AD: Any, x: int, x_end: int, B: Any, BD: Any, y: int, y_end: int, last_y: int, own: int, Dests: Any, C: Any,
     CD: Any, at: int, j: int, ks: bool,
 ) -> int:  # fmt: skip
-    """RCV(4) and R5 to R7 for one sender: entries x.. of the list (keys A, sets AD) and y.. of what m carries (B, BD)
-    merged into C, CD from `at` on; the place after them.
+    """Merge one sender's entries from the list (keys A, sets AD, from x) and from m (B, BD, from y) into C, CD at `at`.
+    Return the next index (RCV(4); R5 to R7).
 
-    An entry that only one side has goes when the other side has a later one; of one on both sides the ids stay that
-    both have. `last_y`: the last key of the side of m, which ends with its `own` entry where that has this sender.
+    An entry on only one side is dropped if the other side has a later one. An entry on both sides keeps their common
+    ids. `last_y` is the last key on m's side, which is m's `own` entry if m has this sender.
     """
     words = len(Dests)
     last_x = A[x_end - 1] if x_end > x else np.int64(-1)
@@ -212,9 +212,9 @@ def united(
 
 @part
 def with_own(C: Any, CD: Any, begin: int, at: int, own: int, last_x: int, Dests: Any, j: int) -> int:
-    """RCV(3) and R4: the entry of m without j, the latest of what its copy carries of its sender; the place after all.
+    """Add m's own entry, without j, as the copy's latest of its sender; return the next index (RCV(3); R4).
 
-    The list may have later ones of that sender, and then not this one; or have it, which leaves the common ids.
+    If the list already has this entry, keep their common ids. If it has only later ones of that sender, add nothing.
     """
     place = at - 1
     while place >= begin and C[place] > own:
@@ -236,9 +236,9 @@ def with_own(C: Any, CD: Any, begin: int, at: int, own: int, last_x: int, Dests:
 
 @part
 def carried(D: Any, Dests: Any, j: int, ks: bool) -> bool:
-    """Whether the copy of a message to j has an entry that is not the newest of its sender: the empty ones are purged.
+    """Return whether the copy to j carries an entry that is not its sender's newest. Empty ones are purged.
 
-    With KS, j itself still counts, if it is in D.
+    For KS, j itself also keeps the entry non-empty if j is in D.
     """
     for w in range(len(D)):
         if D[w] & ~Dests[w] != np.uint64(0):
@@ -248,7 +248,7 @@ def carried(D: Any, Dests: Any, j: int, ks: bool) -> bool:
 
 @part
 def pruned(C: Any, CD: Any, begin: int, end: int, ks: bool) -> int:
-    """RCV(5), R8 and R9 for one sender: entries begin.. end without what is empty and old; the place after them."""
+    """Drop one sender's empty entries in begin..end, except the newest; return the next index (RCV(5); R8, R9)."""
     words = CD.shape[1]
     if not ks:
         for w in range(words):

@@ -1,7 +1,7 @@
-"""What the compiled algorithms define, and how the loop finds it: by the type of their arrays, when it is compiled.
+"""The interface between the compiled event loop and the compiled algorithms, dispatched on the type of their state.
 
-An algorithm is a class of named tuples of arrays, registered with its functions; `i`, `j` are processes from 0, `m` a
-message, `slot` the place of what its copies carry, `c` a copy. All change their arrays in place.
+An algorithm is a named tuple of arrays (argument `a`), registered with functions that update it in place. `i` (sender)
+and `j` (receiver) are processes from 0, `m` is a message, `c` a copy, and `slot` indexes m's control information.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ PARTS = {
     "signal_receive": ("j", "i", "slot"),
     "failed": (),
 }
-"""The functions of an algorithm and their arguments after its arrays.
+"""The functions of an algorithm, and their arguments after the state `a`.
 
-send: put what the copies of m carry into `slot`, write units and bytes of each, and change the state of i.
-blocker: READY, or a sender whose next delivery at j may change the answer, or ANY delivery.
-deliver: change the state of j.
-digest: 64 bits of what the copy to j carries: the sum of `fold` over its facts.
-emitted: how many signals the last step has sent; emission: (to, slot) of signal e of them; signal_size: (units, bytes).
-failed: whether an array was too small, so that the run has to begin again with larger ones.
+- send: store m's control information in `slot`, record each copy's units and bytes, and update i's state.
+- blocker: return READY, or a sender whose next delivery at j may unblock the copy, or ANY if any delivery may.
+- deliver: update j's state.
+- digest: hash the control information on the copy to j, as the sum of `hash_triple` over its items.
+- emitted: count the last step's signals. emission: (to, slot) of the e-th. signal_size: its (units, bytes).
+- failed: return whether an array overflowed, so that the run must restart with larger ones.
 """
 
 READY = -1
@@ -82,7 +82,7 @@ CHOICES = {name: Choice(name, parameters) for name, parameters in PARTS.items()}
 
 
 def register(arrays: type, **functions: Callable[..., Any]) -> None:
-    """Make `functions` those of the algorithm whose arrays are a `arrays`."""
+    """Register `functions` as the operations of the algorithm whose state has the type `state_type`."""
     for name, choice in CHOICES.items():
         choice.functions[arrays] = part(functions[name]) if name in functions else NOTHING[name]
 

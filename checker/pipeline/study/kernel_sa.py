@@ -1,4 +1,7 @@
-"""SA compiled, with its extra messages: the matrix of constraints, by destination, and counts of what is not zero."""
+"""Compiled SA (Sanchez, Alvarez), implementing `kernel_interface`. Labels such as u1 and x1 name the model's steps.
+
+SA keeps a sparse matrix of delivery constraints, and sends extra messages (signals) to keep it within K entries.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +18,9 @@ from .workload import Schedule
 
 
 class SA(NamedTuple):
-    """M[p, b, a]: b must have delivered so many messages of a; filled[p, b]: entries in column b; total[p] in M;
-    Mm, filled_m, total_m: of a message; DELIV[p, a]; K[p]: the threshold of p. Extra messages: column[slot], a stack
-    of free slots, those of the last step in to[e], at[e]; number[0]: free slots, [1]: of the last step, [2]: failed."""
+    """SA's state. M[p, b, a]: b must first deliver this many messages of a. filled[p, b], total[p]: non-zero entries in
+    column b, and in all. Mm, total_m: a message's. K[p]: p's threshold. Signals: contents column[slot]; a stack of free
+    slots; the last step's in to[e], at[e]. number: [free slots, signals of the last step, overflow flag]."""
 
     M: NDArray[np.int32]
     filled: NDArray[np.int64]
@@ -34,7 +37,7 @@ class SA(NamedTuple):
 
 
 def sa(schedule: Schedule, slots: int, room: int, thresholds: tuple[int, ...]) -> SA:
-    """The initial state; `thresholds`: K of each process, or one of all; `room`: extra messages at one time, at most.
+    """Return SA's initial state. `thresholds`: K per process, or one for all. `room`: the most signals in transit.
 
     Raises ConfigurationError.
     """
@@ -59,7 +62,7 @@ def sa(schedule: Schedule, slots: int, room: int, thresholds: tuple[int, ...]) -
 
 
 def sa_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
-    """u1, u2, and x1, x2 after them."""
+    """Attach the matrix to m and reset its destinations' columns (steps u1, u2), then send any signals (x1, x2)."""
     total = a.total[i]
     a.number[1] = 0
     copy(a.Mm[slot], a.M[i])
@@ -73,7 +76,7 @@ def sa_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
 
 @part
 def replace(a: Any, i: int, j: int) -> None:
-    """u2: column j of i becomes the one entry of i, with this message counted."""
+    """Replace column j of i's matrix by i's own entry, incremented for this message (step u2)."""
     own = a.M[i, j, i]
     clear(a.M[i, j])
     a.M[i, j, i] = own + 1
@@ -83,7 +86,7 @@ def replace(a: Any, i: int, j: int) -> None:
 
 @part
 def shed(a: Any, i: int) -> None:
-    """x1, x2: extra messages until there are at most K entries, or none of them makes them fewer."""
+    """Send signals until i's matrix has at most K entries, or no signal would shrink it (steps x1, x2)."""
     while a.total[i] > a.K[i]:
         victim, most = -1, 1
         for j in range(len(a.K)):
@@ -107,7 +110,7 @@ def shed(a: Any, i: int) -> None:
 
 
 def sa_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
-    """d1."""
+    """Return a sender whose earlier message j still lacks, or READY (step d1)."""
     for k in range(schedule.processes):
         if a.Mm[slot, j, k] > a.DELIV[j, k]:
             return k
@@ -115,7 +118,7 @@ def sa_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
 
 
 def sa_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
-    """d2, and x1, x2 after it."""
+    """Merge the message's matrix into j's (step d2), then send any signals (x1, x2)."""
     n = schedule.processes
     a.number[1] = 0
     M, Mm = a.M[j], a.Mm[slot]
@@ -138,7 +141,7 @@ def sa_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None
 
 
 def sa_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
-    """Of the entries: (a, b, count)."""
+    """Hash the message's non-zero entries as triples (sender, destination, count)."""
     total = np.uint64(0)
     for b in range(schedule.processes):
         for k in range(schedule.processes):
@@ -148,17 +151,17 @@ def sa_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
 
 
 def sa_emitted(a: Any) -> int:
-    """Extra messages of the last step."""
+    """Return the number of signals that the last step sent."""
     return a.number[1]
 
 
 def sa_emission(a: Any, e: int) -> tuple[int, int]:
-    """To whom one goes, and where its column is."""
+    """Return the destination of the last step's e-th signal, and the slot of its column."""
     return a.to[e], a.at[e]
 
 
 def sa_signal_size(a: Any, slot: int) -> tuple[int, int]:
-    """The entries of the column, 6 bytes each."""
+    """Return a signal's number of entries and its bytes, at 6 bytes per entry."""
     entries = 0
     for k in range(len(a.K)):
         entries += a.column[slot, k] > 0
@@ -166,7 +169,7 @@ def sa_signal_size(a: Any, slot: int) -> tuple[int, int]:
 
 
 def sa_signal_blocker(a: Any, j: int, slot: int) -> int:
-    """x3: the wait."""
+    """Return a sender whose message the signal must wait for at j, or READY (step x3)."""
     for k in range(len(a.K)):
         if a.column[slot, k] > a.DELIV[j, k]:
             return k
@@ -174,7 +177,7 @@ def sa_signal_blocker(a: Any, j: int, slot: int) -> int:
 
 
 def sa_signal_receive(a: Any, j: int, i: int, slot: int) -> None:
-    """x3."""
+    """Count the signal as a delivery from i, and free its slot (step x3)."""
     a.number[1] = 0
     a.DELIV[j, i] += 1
     a.free[a.number[0]] = slot
@@ -182,7 +185,7 @@ def sa_signal_receive(a: Any, j: int, i: int, slot: int) -> None:
 
 
 def sa_failed(a: Any) -> bool:
-    """Whether there were too many extra messages in transit."""
+    """Return whether too many signals were in transit at once."""
     return a.number[2] != 0
 
 

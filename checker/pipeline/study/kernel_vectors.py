@@ -1,4 +1,7 @@
-"""SES compiled: a vector clock, and one vector for each destination."""
+"""Compiled SES (Schiper, Eggli, Sandoz), implementing `kernel_interface`. Labels such as s1 name the model's steps.
+
+Each process keeps a vector clock, and for each destination the vector time of the latest known send to it.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +17,8 @@ from .workload import Schedule
 
 
 class SES(NamedTuple):
-    """T[p]: the clock; V[p, d]: the vector of the pair for d, has[p, d] whether there is one; tm, VM, hasM[slot]: what
-    a message carries."""
+    """SES's state. T[p]: p's vector clock. V[p, d]: p's vector for destination d, valid if has[p, d]. tm, VM and
+    hasM[slot]: the same three as carried by a message."""
 
     T: NDArray[np.int32]
     V: NDArray[np.int32]
@@ -26,7 +29,7 @@ class SES(NamedTuple):
 
 
 def ses(schedule: Schedule, slots: int) -> SES:
-    """The initial state: clocks are 0, and there are no pairs."""
+    """Return SES's initial state: all clocks are 0, and no destination has a vector."""
     n = schedule.processes
     return SES(
         np.zeros((n, n), np.int32),
@@ -39,7 +42,7 @@ def ses(schedule: Schedule, slots: int) -> SES:
 
 
 def ses_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
-    """s1 to s3."""
+    """Tick the clock, attach it and the vectors to m, and store it as each destination's vector (steps s1 to s3)."""
     n = schedule.processes
     a.T[i, i] += 1
     copy(a.tm[slot], a.T[i])
@@ -58,7 +61,7 @@ def ses_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None
 
 
 def ses_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
-    """d1: any delivery may raise a component of the clock."""
+    """Return READY if j's clock covers m's vector for j; otherwise ANY, as any delivery may advance it (step d1)."""
     if a.hasM[slot, j]:
         for k in range(schedule.processes):
             if a.VM[slot, j, k] > a.T[j, k]:
@@ -67,7 +70,7 @@ def ses_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int
 
 
 def ses_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
-    """d3 to d5."""
+    """Merge the message's vectors and timestamp into j's (steps d3 to d5)."""
     n = schedule.processes
     for d in range(n):
         if a.hasM[slot, d] and d != j:
@@ -81,7 +84,7 @@ def ses_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> Non
 
 @part
 def raise_to(a: Any, j: int, d: int, v: Any) -> None:
-    """V[d] of j becomes the maximum with v."""
+    """Set j's vector for destination d to its element-wise maximum with v."""
     if not a.has[j, d]:
         a.has[j, d] = True
         copy(a.V[j, d], v)
@@ -92,7 +95,7 @@ def raise_to(a: Any, j: int, d: int, v: Any) -> None:
 
 
 def ses_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
-    """Of the counters that are not 0: (0, k, count) of tm, (1 + d, k, count) of V[d]."""
+    """Hash the non-zero counters: (0, k, count) for the timestamp, and (1 + d, k, count) for the vector of d."""
     total = np.uint64(0)
     for k in range(schedule.processes):
         if a.tm[slot, k]:

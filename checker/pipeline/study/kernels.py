@@ -1,4 +1,4 @@
-"""The compiled algorithms by name, and one run of one of them."""
+"""The registry of compiled algorithms (kernels), and `simulate`, which runs one of them on a schedule."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ from .workload import Schedule
 
 @dataclass(frozen=True)
 class Kernel:
-    """How a compiled algorithm begins: `state(schedule, slots, **parameters)`. `room`: it has to be told a `room`, for
-    entries of a list or its own messages in transit; `signals`: it sends messages of its own; `readings`: the ids of
-    those it has every letter of (of others, the default)."""
+    """A compiled algorithm. `init_state(schedule, slots, **parameters)` allocates its state. `needs_capacity`: it takes
+    the argument `room`, the capacity for list entries or signals. `sends_signals`: it sends control messages.
+    `readings`: the ids for which it implements every reading; for the other ids it implements only the default."""
 
     state: Callable[..., Any]
     room: bool = False
@@ -55,12 +55,12 @@ def simulate(
     on_pause: Callable[[int, Any], None] = lambda place, state: None,
     **parameters: Any,
 ) -> Outcome:
-    """Run algorithm `name` under a schedule.
+    """Run the compiled algorithm `name` on a schedule. If an array overflows, double it and restart the run.
 
-    `truth`: none, causal or semantic: against which order waits are judged false. `detailed`: with the digest of every
-    copy and the order of deliveries. `parameters`: of SA, `thresholds`: K of each process; of PRS, `readings`. What
-    turns out too small is doubled, and the run begins again. `pauses`: ascending places in `schedule.events`; before
-    each, `on_pause` gets the place and the algorithm's state. A kernel that sends signals cannot pause.
+    `truth` (none, causal or semantic) is the order that decides which waits are false. `detailed` also records each
+    copy's digest and the delivery order. `parameters`: `thresholds` (K per process) for SA, `readings` for PRS. Before
+    each ascending index of `schedule.events` in `pauses`, `on_pause` gets that index and the algorithm's state. An
+    algorithm that sends signals cannot pause.
     """
     kernel = KERNELS[name]
     slots = min(len(schedule.sent), most_in_transit(schedule) * 5 // 4 + 64)

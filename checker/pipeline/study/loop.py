@@ -1,7 +1,7 @@
-"""The compiled event loop: sends and arrivals in order of time, deliveries as soon as the algorithm allows them.
+"""The compiled discrete-event loop: handle sends and arrivals in time order, and deliver as early as allowed.
 
-Of the packets that wait at a process the one that arrived first of those that may be delivered is delivered, and they
-are looked at again after every delivery.
+A process delivers the oldest deliverable packet in its buffer, and re-examines the buffer after every delivery. `a` is
+the algorithm's state (see `kernel_interface`), `q` the `Queues`, and `truth` the tracker of `ground_truth`.
 """
 
 from __future__ import annotations
@@ -31,20 +31,20 @@ from .kernel_parts import (
 from .truth import is_free, note_delivery, note_send
 
 STALE = -2
-"""Of a packet that waits: it has to be looked at again."""
+"""The blocker of a buffered packet whose delivery condition must be tested again."""
 
 DONE, UNDELIVERED, SLOTS, ROOM, SIGNALS = range(5)
-"""How a run ends: every copy is delivered; one never is; or there is too little of something: of slots, of the room
-that the algorithm has for its own, of places for signals."""
+"""The exit codes of a run: all copies delivered; one never delivered; or an overflow of the message slots, of the
+algorithm's own arrays, or of the signal arrays."""
 
 PARTS_OF_SIZE = 4
-"""Sums over the measured copies: entries that are not empty, ids in them, constraints (DC), distinct senders."""
+"""The number of sums over measured copies: non-empty entries, their ids, delivery constraints, distinct senders."""
 
 
 class Out(NamedTuple):
-    """What a run gives. Of copy c: delivered (time, -1: never), buffered (whether it had to wait), free_since (from
-    when on its wait was false, -1: never), units, bytes, digest and order of deliveries (if asked for). parts: sums
-    over the measured copies. Of signal g: sender, to, sent, received, units and bytes."""
+    """The arrays that a run fills; see `outcome.Outcome`. Per copy: delivered (time, -1: never), buffered, free_since
+    (when its wait became false, -1: never), units, bytes, and optionally digest and order. parts: sums over measured
+    copies. Per signal: ends (sender, to), times (sent, received), sizes (units, bytes). signals[0]: their number."""
 
     delivered: NDArray[np.float64]
     buffered: NDArray[np.bool_]
@@ -61,11 +61,10 @@ class Out(NamedTuple):
 
 
 class Queues(NamedTuple):
-    """What is where. slot_of[m]; left[slot]: copies not yet delivered; free: a stack of slots, its length in size[0].
-    head, tail[p], after: the packets waiting at p in order of arrival, copy c as c and signal g as copies + g;
-    blocked: by whom. heap_time, heap_what: signals in transit, their number in size[1]; size[2]:
-    1 when there were too many signals; size[3]: copies delivered; signal_slot[g].
-    on_channel[i * n + j]: signals sent so far."""
+    """The loop's working state. A packet id is c for copy c, and copies + g for signal g. slot_of[m], signal_slot[g]:
+    slots. left[slot]: undelivered copies. free: a stack of slots. head[p], tail[p], after: p's buffer, a linked list in
+    arrival order. blocked: each packet's blocker. heap_time, heap_what: signals in transit. on_channel[i * n + j]:
+    signals sent. size: [free slots, heap length, 1 if signals overflowed, copies delivered]."""
 
     slot_of: NDArray[np.int32]
     left: NDArray[np.int32]
@@ -83,7 +82,7 @@ class Queues(NamedTuple):
 
 @kernel
 def run(a: Any, schedule: Any, truth: Any, out: Any, q: Any) -> int:
-    """Run the schedule until every copy is delivered, or cannot be; returns how it ended, see DONE."""
+    """Run the schedule until every copy is delivered or none can be; return an exit code (see `DONE`)."""
     copies = len(schedule.dest)
     at, events = 0, schedule.events
     while at < len(events) or (q.size[1] > 0 and q.size[3] < copies):
@@ -111,7 +110,7 @@ def run(a: Any, schedule: Any, truth: Any, out: Any, q: Any) -> int:
 
 @inlined
 def begin(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, m: int) -> None:
-    """The send of m."""
+    """Allocate a slot for message m, and let the algorithm send it."""
     i = schedule.sender[m]
     q.size[0] -= 1
     slot = q.free[q.size[0]]
@@ -129,7 +128,7 @@ def begin(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, m: in
 
 @part
 def transmit(a: Any, schedule: Any, out: Any, q: Any, now: float, i: int) -> None:
-    """Put the signals that the last step of i has sent into the network."""
+    """Put the signals that the last step of process i emitted into the network."""
     for e in range(emitted(a)):
         to, slot = emission(a, e)
         g = out.signals[0]
@@ -153,7 +152,7 @@ def transmit(a: Any, schedule: Any, out: Any, q: Any, now: float, i: int) -> Non
 
 @part
 def pushed(q: Any, time: float, what: int) -> None:
-    """Put a signal into the heap."""
+    """Add a signal to the heap, keyed by its arrival time."""
     at = q.size[1]
     q.size[1] += 1
     while at > 0:
@@ -169,7 +168,7 @@ def pushed(q: Any, time: float, what: int) -> None:
 
 @part
 def popped(q: Any) -> int:
-    """Take the earliest signal out of the heap."""
+    """Remove the earliest signal from the heap and return it."""
     first = q.heap_what[0]
     q.size[1] -= 1
     last = q.size[1]
@@ -193,7 +192,7 @@ def popped(q: Any) -> int:
 
 @inlined
 def tested(a: Any, schedule: Any, q: Any, j: int, what: int) -> int:
-    """The blocker of a packet at j, or READY."""
+    """Return the sender that blocks a packet at j (or ANY), or READY if j can accept it."""
     copies = len(schedule.dest)
     if what >= copies:
         return signal_blocker(a, j, q.signal_slot[what - copies])
@@ -203,7 +202,7 @@ def tested(a: Any, schedule: Any, q: Any, j: int, what: int) -> int:
 
 @inlined
 def arrive(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, what: int) -> None:
-    """The arrival of a packet: it is taken, with those that waited for it, or it waits."""
+    """Accept an arriving packet together with those that waited for it, or else buffer it."""
     copies = len(schedule.dest)
     j = schedule.dest[what] if what < copies else out.signal_ends[what - copies, 1]
     by = tested(a, schedule, q, j, what)
@@ -228,7 +227,7 @@ def arrive(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, what
 
 @inlined
 def take(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int, what: int) -> None:
-    """j delivers a copy, or receives a signal; what waited for its sender has to be looked at again."""
+    """Deliver a copy or receive a signal at j, and mark the packets that waited for its sender as `STALE`."""
     copies = len(schedule.dest)
     if what < copies:
         m = schedule.message[what]
@@ -260,7 +259,7 @@ def take(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int
 
 @part
 def look_again(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int) -> None:
-    """Take whatever may be taken at j, the oldest first, and note which waits have become false."""
+    """Accept every unblocked packet at j, oldest first, and record which waits have become false (needless)."""
     copies = len(schedule.dest)
     before, waiting = -1, q.head[j]
     while waiting >= 0:

@@ -1,6 +1,6 @@
-"""What one run gives, of a model or of a kernel, and the figures that are made of it.
+"""The raw outcome of one simulated run, of a model or a kernel, and the metrics computed from it.
 
-A figure of which the run has measured nothing is None, never 0 (`measured_only`).
+A wait is *false* once all messages that must precede the copy are delivered. An unmeasured metric is None, never 0.
 """
 
 from __future__ import annotations
@@ -17,22 +17,22 @@ COUNTS = ("causal_order_violations", "duplicates", "never_delivered")
 """The fields of `simulation.Violations`; a kernel does not count them."""
 
 PER_SEND = ("copies_per_send", "bytes_per_send", "signals_per_send", "signal_units_per_send", "signal_bytes_per_send")
-"""Figures of the sends in the time in which every process is measured."""
+"""Metrics over the sends in the time window in which every process is measured."""
 
 FALSE_WAITS = ("falsely_buffered", "false_wait")
-"""Figures that need an order against which waits are judged."""
+"""Metrics that need a ground-truth order to decide which waits are false."""
 
 PARTS = {"filled": ("ks", "jang"), "ids": ("ks", "jang"), "constraints": ("jang",), "senders": ("ks", "jang")}
-"""Sums over the parts of control information, and the kernels that count them."""
+"""The metrics on components of the control information, and the kernels that count each."""
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """Of copy c: when it was delivered; whether it had to wait; from when on the wait was false (-1: never, or not
-    judged); units and bytes of its control information (-1: the model has no such size); its digest. `order`: the
-    copies in the order of their deliveries. `parts`: sums over the measured copies of entries that are not empty, ids,
-    constraints (pairs of DC), distinct senders. Of signal g: (sender, to), (sent, received or -1), (units, bytes).
-    `seconds`: of CPU time."""
+    """The raw results of a run. Per copy: `delivered` (time), `buffered` (it had to wait), `free_since` (when its wait
+    became false; -1: never or unchecked), `units` and `bytes` of control information (-1: unknown), `digest`. `order`:
+    the copies in delivery order. `parts`: sums over measured copies of non-empty entries, ids, delivery constraints and
+    distinct senders. Per signal: `signals` (sender, to), `signal_times` (sent, received or -1), `signal_sizes` (units,
+    bytes). `seconds`: CPU time."""
 
     delivered: NDArray[np.float64]
     buffered: NDArray[np.bool_]
@@ -49,9 +49,9 @@ class Outcome:
 
 
 def measured_only(row: dict[str, Any], algorithm: str | None, truth: str) -> dict[str, Any]:
-    """The row of a run with None for each figure of which nothing was measured.
+    """Return the row of a run with None for each metric that the run did not measure.
 
-    `algorithm`: the one that was simulated, None where it is not known; `truth`: against which order waits were judged.
+    `algorithm` is the simulated algorithm (None: unknown). `truth` is the order that decided which waits were false.
     """
     missing = [name for name, counting in PARTS.items() if algorithm not in (None, *counting)]
     missing += PER_SEND if not row["sends"] else ()
@@ -65,9 +65,9 @@ def measured_only(row: dict[str, Any], algorithm: str | None, truth: str) -> dic
 def figures(
     schedule: Schedule, outcome: Outcome, truth: str = "causal", algorithm: str | None = None
 ) -> dict[str, Any]:
-    """The figures of one run by name; the columns of `tables.RESULTS` say what each is.
+    """Return the metrics of one run by name. `tables.COLUMNS` describes each.
 
-    `truth` and `algorithm` as in `measured_only`.
+    For `truth` and `algorithm`, see `null_unmeasured`.
     """
     chosen = schedule.measured
     count = int(chosen.sum())
@@ -112,5 +112,5 @@ def figures(
 
 
 def _per_send(sizes: NDArray[np.int64], sends: int) -> float | None:
-    """The sum of the sizes for each send; None if the model does not tell one of them."""
+    """Return the total size divided by the number of sends, or None if the model does not report some size."""
     return None if (sizes < 0).any() else float(sizes.sum()) / sends

@@ -6,9 +6,10 @@ from .workload import Schedule
 
 
 class Pasts:
-    """The messages before each event. A set of messages is an integer, with bit m for message m.
+    """Tracks the messages that precede each event, to check waits and deliveries. Sets are integers, bit m for message
+    m.
 
-    `truth` is the order: causal, semantic, or none to judge nothing.
+    `truth` is the order to track: causal, semantic, or none to check nothing.
     """
 
     def __init__(self, schedule: Schedule, truth: str) -> None:
@@ -18,7 +19,7 @@ class Pasts:
         self.outstanding = [0] * schedule.processes
 
     def sent(self, p: int, m: int) -> None:
-        """Process p sends m."""
+        """Record that process p sends message m."""
         if self.truth != "none":
             self.before[m] = self.known[p - 1] if self.truth == "causal" or self.schedule.dependent[m] else 0
             self.known[p - 1] = self.before[m] | 1 << m
@@ -26,12 +27,12 @@ class Pasts:
                 self.outstanding[d] |= 1 << m
 
     def delivered(self, p: int, c: int) -> None:
-        """Process p delivers copy c."""
+        """Record that process p delivers copy c."""
         if self.truth != "none":
             m = int(self.schedule.message[c])
             self.outstanding[p - 1] &= ~(1 << m)
             self.known[p - 1] = self.before[m] | 1 << m | (self.known[p - 1] if self.truth == "causal" else 0)
 
     def free(self, p: int, m: int) -> bool:
-        """Whether every message to p that must come before m is delivered there."""
+        """Return whether p has delivered every message to it that must precede m."""
         return not self.before[m] & self.outstanding[p - 1]

@@ -1,8 +1,8 @@
-"""Draws a figure of a study as SVG and PNG, with its data beside it as CSV.
+"""Render a study's plot as SVG and PNG with Matplotlib, and write its data beside it as CSV.
 
-Each panel has its lines, and under them a table of their values, whose first column is the legend. Colours are those of
-Okabe and Ito, which colour-blind readers tell apart; lines differ in marker and dash as well. A line of one name looks
-the same in every panel.
+Each panel shows its lines above a table of their values, whose first column is the legend. The colours are Okabe and
+Ito's, which colour-blind readers can distinguish; markers and dashes differ too. A line's name determines its style in
+every panel.
 """
 
 from __future__ import annotations
@@ -25,24 +25,24 @@ COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#0
 MARKERS = ("o", "s", "^", "D", "v", "P", "X", "*")
 DASHES = ("-", "--", "-.", ":", (0, (5, 1)), (0, (1, 1)), (0, (3, 1, 1, 1)), "-")
 WIDTH, HEIGHT, ROW = 6.4, 3.6, 0.19
-"""Of one panel without its table, and of a row of the table, in inches."""
+"""The size of a panel without its table, and the height of a table row, in inches."""
 NAMES = 0.24
-"""The share of a table's width that the names of its lines take."""
+"""The fraction of a table's width that the line names take."""
 LETTERS = 100
-"""That the caption has place for under each panel."""
+"""The number of caption characters that fit under each panel."""
 SMALL = 7.5
-"""The size of the letters of tables, in points."""
+"""The font size of the tables, in points."""
 
 
 class Line(NamedTuple):
-    """One line: its name, and for each x an estimate."""
+    """A named line of (x, estimate) points."""
 
     name: str
     points: list[tuple[float, Estimate]]
 
 
 class Panel(NamedTuple):
-    """One pair of axes, which name what they measure and its unit."""
+    """One pair of axes. `x` and `y` are the axis labels, including units."""
 
     title: str
     x: str
@@ -51,7 +51,7 @@ class Panel(NamedTuple):
 
 
 class Drawing(NamedTuple):
-    """A file: its name without an ending, its panels side by side, and the group of points that it is of; None: all."""
+    """One plot: its file name without suffix, its panels side by side, and the group of points shown (None: all)."""
 
     name: str
     panels: list[Panel]
@@ -59,9 +59,9 @@ class Drawing(NamedTuple):
 
 
 def write_drawing(drawing: Drawing, rows: Rows, missing: int, out: Place) -> list[Place]:
-    """Write the SVG, PNG and CSV of a drawing into `out`, and return their paths. Raises EnvironmentProblem.
+    """Write the SVG, PNG and CSV of a plot into `out`, and return their paths. Raises EnvironmentProblem.
 
-    `rows` are the points that it is made of, of which `missing` are not finished.
+    `rows` are the finished points behind the plot, and `missing` counts the unfinished ones.
     """
     import matplotlib as mpl
 
@@ -95,7 +95,7 @@ def write_drawing(drawing: Drawing, rows: Rows, missing: int, out: Place) -> lis
 
 
 def style_of(name: str, names: list[str]) -> dict[str, Any]:
-    """Colour, marker and dash of a line among all names of a drawing."""
+    """Return the colour, marker and dash of the line `name`, given the names of all lines in the plot."""
     at = names.index(name) % len(COLOURS)
     return {"color": COLOURS[at], "marker": MARKERS[at], "linestyle": DASHES[at]}
 
@@ -116,13 +116,13 @@ def draw_lines(panel: Panel, names: list[str], axes: Axes) -> None:
 
 
 def any_interval(line: Line) -> bool:
-    """Whether a mean of the line is over several seeds."""
+    """Return whether any point of the line is a mean over several seeds."""
     return any(estimate.seeds > 1 for _, estimate in line.points)
 
 
 def draw_values(panel: Panel, names: list[str], room: int, axes: Axes) -> None:
-    """Write the values of all points, a row for each line, which begins with how the line looks. `room`: how many lines
-    there is place for."""
+    """Draw the table of values, with one row per line that starts with a sample of its style. The table has space for
+    `max_rows` lines."""
     axes.set_axis_off()
     axes.set_xlim(0, 1)
     lines = [line for line in panel.lines if line.points]
@@ -142,13 +142,13 @@ def draw_values(panel: Panel, names: list[str], room: int, axes: Axes) -> None:
 
 
 def value_text(estimate: Estimate) -> str:
-    """A mean with three digits or all before the point, and half its interval."""
+    """Format a mean with three digits (or all before the decimal point), and half its interval."""
     size = abs(estimate.mean)
     return estimate.text(0 if size >= 100 else 1 if size >= 10 else 2 if size >= 1 or not size else 3)
 
 
 def draw_caption(canvas: Figure, rows: Rows, missing: int, letters: int) -> None:
-    """Say what the marks and bars are, of which load, and whether points are missing, in lines of so many letters."""
+    """Add a caption, wrapped at `width`, on the marks, bars and workload; add a warning if points are missing."""
     if missing:
         canvas.suptitle(f"unfinished: {missing:,} of {missing + len(rows):,} points are missing", color="#B00000")
     said = [line for text in (what_is_drawn(rows), load_of(rows)) for line in wrap(text, letters)]
@@ -156,7 +156,7 @@ def draw_caption(canvas: Figure, rows: Rows, missing: int, letters: int) -> None
 
 
 def what_is_drawn(rows: Rows) -> str:
-    """What marks and bars are."""
+    """Return a sentence that explains the marks and error bars."""
     seeds = len(rows.values("seed"))
     if seeds < 2:
         return "Marks: one run each (one seed), so there are no intervals."
@@ -164,7 +164,7 @@ def what_is_drawn(rows: Rows) -> str:
 
 
 def load_of(rows: Rows) -> str:
-    """The rates, delays and sizes that all points share."""
+    """Describe the send interval, delay and run length, as far as all points share them."""
 
     def only(column: str) -> Any:
         found = {row.get(column) for row in rows.rows}
@@ -182,7 +182,7 @@ def load_of(rows: Rows) -> str:
 
 
 def as_csv(drawing: Drawing) -> str:
-    """The data of a drawing, a row for each point."""
+    """Return the data of a plot as CSV, with one row per point."""
     text = io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
     writer.writerow(["panel", "line", "x", "mean", "low", "high", "seeds"])

@@ -1,4 +1,4 @@
-"""The figures of a study: which lines they have, from its finished points (`picturing` draws them)."""
+"""Define the plots of each study: build their panels and lines from the finished points. `plotting` renders them."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from .studies import FORMS, LOADS, RATIOS, thresholds_of
 
 
 def draw_figures(study: str, rows: Rows, out: Place, missing: Mapping[str, int] | None = None) -> list[Place]:
-    """Write all figures of a study into `out`: for each an SVG, a PNG and a CSV. Raises EnvironmentProblem.
+    """Write every plot of a study into `out` as SVG, PNG and CSV, and return the paths. Raises EnvironmentProblem.
 
-    Of Jang's study, those of the base alone if `rows` are those. `missing`: how many points of each group are not
-    finished, which the figures of this group say.
+    Only the groups present in `rows` are plotted. `missing` counts each group's unfinished points, which the plots of
+    that group mention.
     """
     written = []
     missing = missing or {}
@@ -30,12 +30,12 @@ def draw_figures(study: str, rows: Rows, out: Place, missing: Mapping[str, int] 
 
 
 def _over(rows: Rows, column: str, figure: Figure, name: str) -> Line:
-    """A line over the values of a column."""
+    """Return a line that plots `metric` against the values of `column`."""
     return Line(name, _points([(float(v), rows.where(**{column: v})) for v in rows.values(column)], figure))
 
 
 def _points(places: Sequence[tuple[float, Rows]], figure: Figure) -> list[tuple[float, Estimate]]:
-    """The estimates where something was measured."""
+    """Return (x, mean of `metric`) for each x at which the metric was measured."""
     found = []
     for x, rows in places:
         try:
@@ -70,7 +70,7 @@ def _jang(rows: Rows) -> list[Drawing]:
 
 
 def _prs(rows: Rows) -> list[Drawing]:
-    """The forms that carry all of CB; in unicast the others are the same, and in multicast they have a panel."""
+    """Plot the PRS variants that carry all barriers. The others differ only in multicast, where they get a panel."""
     label = "PRS's bytes / RST's"
     panels = [
         Panel(title, N, label, [

@@ -1,4 +1,4 @@
-"""A point: one algorithm under one workload, with one seed; and what running it gives, a row of `tables.RESULTS`."""
+"""A *point* is one simulation in a study (algorithm, workload and seed). It yields a row of `tables.RESULTS`."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from ...errors import ConfigurationError
 from .workload import Workload
 
 WEIGHTS = {"rst": 1.0, "prs": 1.5, "ses": 1.5, "gk": 3.0, "sa": 3.0, "jang": 2.0, "ks": 2.5}
-"""How much work a delivery is, roughly, so that heavy points go first."""
+"""The rough relative cost of a delivery under each algorithm, used to run expensive points first."""
 
 
 @dataclass(frozen=True)
 class Point:
-    """What is run. `group`: which part of a study it belongs to; `truth`: against which order waits are judged;
-    `thresholds`: of SA, K of all processes or of each; `readings`: those of the model that are not its default."""
+    """One simulation. `group`: its part of the study. `truth`: the order that decides which waits are false (needless).
+    `thresholds`: SA's K, for all processes or for each. `readings`: the model's non-default readings."""
 
     study: str
     group: str
@@ -31,14 +31,14 @@ class Point:
 
     @property
     def key(self) -> str:
-        """Identifies the point by everything that it is, in a name for a file."""
+        """An identifier that hashes all of the point's parameters and is safe as a file name."""
         text = json.dumps(self.as_dict(), sort_keys=True)
         digest = hashlib.sha256(text.encode()).hexdigest()[:16]
         return f"{self.algorithm}-n{self.workload.processes}-{self.workload.load}-{digest}"
 
     @property
     def weight(self) -> float:
-        """An estimate of the work."""
+        """An estimate of the relative running time."""
         load = self.workload
         copies = load.processes * (load.warmup + load.measured)
         drawing = 3.0 if load.load == "unicast" else 1.0
@@ -46,7 +46,7 @@ class Point:
         return copies * (drawing + WEIGHTS[self.algorithm] * matrices * (load.processes / 30) ** 2)
 
     def as_dict(self) -> dict[str, Any]:
-        """The columns that say what the point is."""
+        """Return the point's parameters, keyed by column name."""
         return {
             "study": self.study,
             "group": self.group,
@@ -59,7 +59,7 @@ class Point:
 
 
 def point_of(columns: dict[str, Any]) -> Point:
-    """The point that `as_dict` describes. Raises ConfigurationError where it describes none."""
+    """Rebuild a point from the result of `Point.as_dict`. Raises ConfigurationError if the columns are invalid."""
     own = ("study", "group", "algorithm", "truth", "thresholds", "readings")
     try:
         workload = Workload(**{name: value for name, value in columns.items() if name not in own})
@@ -77,7 +77,7 @@ def point_of(columns: dict[str, Any]) -> Point:
 
 
 def run_point(point: Point) -> dict[str, Any]:
-    """The row of a point: its parameters, its figures, and how long they took in CPU seconds."""
+    """Simulate a point and return its row: its parameters, its metrics, and the CPU seconds used."""
     from .kernels import simulate
     from .outcome import figures
     from .workload import draw
@@ -94,7 +94,7 @@ def run_point(point: Point) -> dict[str, Any]:
 
 
 def with_seeds(points: Iterable[Point], seeds: int) -> Iterator[Point]:
-    """Every point with the seeds 1, 2, ..."""
+    """Yield each point once for every seed from 1 to `seeds`."""
     for point in points:
         for seed in range(1, seeds + 1):
             yield replace(point, workload=replace(point.workload, seed=seed))

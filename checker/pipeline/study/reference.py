@@ -21,7 +21,7 @@ WORD = 2**64
 
 
 def digest_of(model: Model, packet: Packet, processes: int) -> int | None:
-    """The digest that the kernel of the model gives for the same packet; None for a model without a kernel."""
+    """Hash a packet's control information exactly as the model's kernel does; None if the model has no kernel."""
     facts = FACTS.get(type(model).__name__)
     if facts is None or not isinstance(packet, Packet):
         return None

@@ -1,10 +1,10 @@
-"""The event-driven simulation of any model, in Python: slow, and what the kernels are held against.
+"""Discrete-event simulation of any model in Python. It is slow, but the reference for cross-checking the kernels.
 
-Sends happen when the workload says so; every packet of a send arrives after the delay that the workload gives to its
-copy; what else a model transmits (signals, relayed or late packets) has a delay of its own. A packet that arrives is
-offered to the model at once; if it waits, it is offered again after every step of its process, the oldest first. Where
-a model offers several steps the first is taken (of internal ones each in turn); an internal step is taken as soon as
-there is one, steps of all processes at once (changes of the view) are not.
+The workload fixes the send times and each copy's delay; other packets (signals, relayed or late ones) draw their own
+delays. An arriving packet is offered to the model at once; if it must wait, it is offered again after every step of its
+process, oldest first. Among several steps the first is taken (internal steps take turns). Internal steps happen as soon
+as they are enabled; joint steps of all processes (view changes) never do. For the cross-check, each copy's control
+information is encoded as triples of integers and hashed to the *digest* that the kernels compute.
 """
 
 from __future__ import annotations
@@ -29,20 +29,20 @@ from .reference import digest_of
 from .workload import Schedule
 
 MOST_PACKETS = 200
-"""Packets for each copy of the workload; where there are more, the missing ones are taken to be lost for ever."""
+"""A run is cut off beyond this many packets per copy of the workload, and its undelivered copies count as lost."""
 MOST_STEPS = 1000
-"""Internal steps of one process in a row; more is taken for an endless loop."""
+"""More steps than this by one process at one instant are treated as an endless loop."""
 TIMER_DELAYS = 4
-"""A program's timer fires after so many mean delays: twice a round trip."""
+"""A program's timer fires after this many mean delays, which is two round trips."""
 TIMER = object()
-"""The control information of the signal that stands for a timer among the packets in the network."""
+"""The control information of the pseudo-signal that represents a timer in the network queue."""
 
 
 class Violations(NamedTuple):
-    """What went wrong in a whole run, warm-up included. A copy is a message at one of its destinations.
+    """The violations in a whole run, including the warm-up. A copy is a message to one of its destinations.
 
     `causal_order_violations`: copies delivered before one that must precede them. `duplicates`: deliveries of a copy
-    after its first. `never_delivered`: copies that were not delivered when the run ended.
+    after its first. `never_delivered`: copies still undelivered when the run ended.
     """
 
     causal_order_violations: int
@@ -51,9 +51,10 @@ class Violations(NamedTuple):
 
 
 class Transit(NamedTuple):
-    """A packet on its way: `copy` is its place in the workload, `number` that among the signals; one of them is -1.
+    """A packet in transit. `copy` is its index in the schedule and `number` its index among the signals; one is -1.
 
-    What passes a message on, to a relay or a second time, counts as a signal."""
+    A relayed or retransmitted message counts as a signal.
+    """
 
     packet: Packet | Signal
     copy: int
@@ -61,7 +62,7 @@ class Transit(NamedTuple):
 
 
 class Simulation:
-    """One run of a model under a schedule. Processes are 1..n here, as models have them."""
+    """One run of a model on a schedule. Processes are numbered 1..n here, as in the models."""
 
     def __init__(self, model: Model, schedule: Schedule, truth: str = "none", channel: str = "unordered") -> None:
         if model.channel == "rendezvous":
@@ -97,7 +98,7 @@ class Simulation:
         self.is_cut_off = False
 
     def run(self) -> Outcome:
-        """Carry the whole schedule out. Raises ModelError where a copy is never delivered."""
+        """Run the whole schedule. Raises ModelError if a copy is never delivered."""
         outcome, s = self.run_counting()[0], self.schedule
         if (self.delivered < 0).any():
             c = int(np.flatnonzero(self.delivered < 0)[0])
@@ -106,7 +107,7 @@ class Simulation:
         return outcome
 
     def run_counting(self) -> tuple[Outcome, Violations]:
-        """Carry the schedule out, and count what goes wrong. `is_cut_off` tells whether `MOST_PACKETS` ended it."""
+        """Run the schedule and count violations. `is_cut_off` says whether `MAX_PACKETS_PER_COPY` ended it."""
         begun, s = time.process_time(), self.schedule
         sends, m = len(s.sent), 0
         for p in range(1, s.processes + 1):
@@ -126,7 +127,7 @@ class Simulation:
         return self.outcome(time.process_time() - begun), violations
 
     def set_timer(self, now: float, p: int) -> None:
-        """Start or cancel the timer of a program's process p, as its last answer asks. A running timer runs on."""
+        """Start or cancel the timer of a program's process p, as its last reply requests. A running timer continues."""
         if not isinstance(self.model, Program) or not self.states[p - 1].timer:
             self.timers.pop(p, None)
         elif p not in self.timers:
@@ -135,14 +136,14 @@ class Simulation:
             heapq.heappush(self.network, (now + TIMER_DELAYS * self.schedule.mean, self.transmitted, self.timers[p]))
 
     def advance(self, now: float, p: int) -> None:
-        """Everything that process p can do now: queued sends, internal steps, packets that wait."""
+        """Take every step that process p can take now: queued sends, internal steps and buffered packets."""
         for _ in range(MOST_STEPS):
             if not (self.send_next(now, p) or self.internal(now, p) or self.take_waiting(now, p)):
                 return
         raise ModelError(f"{self.model.title}: a process takes steps for ever at one moment")
 
     def send_next(self, now: float, p: int) -> bool:
-        """The first queued send of p, if its model lets it send."""
+        """Perform the first queued send of p if the model allows it; return whether it did."""
         if not self.queued[p - 1]:
             return False
         s, m = self.schedule, self.queued[p - 1][0]
@@ -159,8 +160,8 @@ class Simulation:
         return True
 
     def internal(self, now: float, p: int) -> bool:
-        """An internal step that p may take, of several each in turn, so that a token comes to everybody; a semantic
-        model's internal events are no part of a workload."""
+        """Take an internal step of p, if any; return whether it did. Alternatives take turns, so that a token reaches
+        every process. A semantic model's internal events are not part of a workload."""
         if self.model.semantic or isinstance(self.model, Program):
             return False
         steps: Any = self.model.internal(self.states[p - 1])
@@ -172,7 +173,7 @@ class Simulation:
         return True
 
     def take_waiting(self, now: float, p: int) -> bool:
-        """The oldest packet that waits at p and need not any more."""
+        """Receive the oldest buffered packet that p no longer has to hold back; return whether there was one."""
         for place, transit in enumerate(self.waiting[p - 1]):
             step = self.received(p, transit)
             if step is not None:
@@ -182,19 +183,19 @@ class Simulation:
         return False
 
     def received(self, p: int, transit: Transit) -> Step | None:
-        """The step in which p takes a packet, or None."""
+        """Return the step in which p accepts a packet, or None if the packet must wait."""
         packet = transit.packet
         call = self.model.receive if isinstance(packet, Packet) else self.model.signal
         return first(call(self.states[p - 1], packet))  # type: ignore[arg-type]
 
     def took(self, now: float, p: int, transit: Transit, step: Step) -> None:
-        """p takes a packet."""
+        """Apply the step in which p accepts a packet, and record the time if it is a signal."""
         if transit.number >= 0:
             self.signal_times[transit.number][1] = now
         self.carry_out(now, p, step)
 
     def arrive(self, now: float, transit: Transit) -> None:
-        """A packet arrives: p takes it, or it waits."""
+        """Handle the arrival of a packet or timer: the destination accepts it or buffers it."""
         p = transit.packet.to
         if isinstance(self.model, Program) and transit.packet.control is TIMER:
             if self.timers.get(p) is transit:
@@ -214,7 +215,7 @@ class Simulation:
         self.note_false_waits(now, p)
 
     def note_false_waits(self, now: float, p: int) -> None:
-        """Which packets at p wait although nothing that must come before them is outstanding any more."""
+        """Record the copies that still wait at p although all messages that must precede them are delivered."""
         if self.truth == "none":
             return
         for c in self.held[p - 1]:
@@ -222,7 +223,7 @@ class Simulation:
                 self.free_since[c] = now
 
     def chosen(self, steps: Any, p: int, m: int) -> Step | None:
-        """The step of a send: where order is semantic, the one that depends on what the workload says."""
+        """Return the first send step, or for a semantic model the one with the workload's dependence."""
         if not self.model.semantic:
             return first(steps)
         depends = len(self.schedule.dependent) > 0 and self.schedule.dependent[m]
@@ -231,7 +232,7 @@ class Simulation:
         return next(found)
 
     def carry_out(self, now: float, p: int, step: Step, m: int = -1) -> None:
-        """The new state, what it transmits, what it delivers."""
+        """Apply a step of p: set its new state, deliver its messages and transmit its packets."""
         self.states[p - 1] = step.state
         for message in step.delivered:
             self.deliver(now, p, message)
@@ -241,7 +242,7 @@ class Simulation:
             self.transmit(now, packet, m)
 
     def deliver(self, now: float, p: int, message: Message) -> None:
-        """Process p delivers a message, which may be too early or for the second time."""
+        """Record that p delivers a message, and count the delivery if it is too early or a duplicate."""
         c = self.copy_of.get((message.sender, message.number, p))
         if c is None:
             what = f"{message.sender}.{message.number}"
@@ -256,7 +257,7 @@ class Simulation:
         self.pasts.delivered(p, c)
 
     def transmit(self, now: float, packet: Packet | Signal, m: int) -> None:
-        """Put a packet into the network, and note its size."""
+        """Put a packet into the network, and record its size."""
         channel = (packet.sender - 1) * self.schedule.processes + packet.to - 1
         c = self.copy_of.get((*packet.message[:2], packet.to), -1) if isinstance(packet, Packet) else -1
         if c >= 0 and c in self.under_way:
@@ -287,7 +288,7 @@ class Simulation:
         heapq.heappush(self.network, (at, self.transmitted, Transit(packet, c, number)))
 
     def outcome(self, seconds: float) -> Outcome:
-        """What the run gives; sums over parts of sizes are the kernels' alone."""
+        """Return the outcome of the run. Its `parts` stay zero, because only the kernels count size components."""
         return Outcome(
             delivered=self.delivered,
             buffered=self.buffered,
@@ -305,7 +306,7 @@ class Simulation:
 
 
 def first(steps: Any) -> Step | None:
-    """The first of the steps that a model offers."""
+    """Return the first of the steps that a model offers, or None."""
     if steps is None or isinstance(steps, Step):
         return steps
     found: Iterator[Step] = iter(steps)

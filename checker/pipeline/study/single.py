@@ -1,4 +1,4 @@
-"""Simulations of one model, kernel or program without Spark, with their figures."""
+"""Simulate one model, compiled algorithm or external program without Spark, and return the metrics."""
 
 from __future__ import annotations
 
@@ -85,9 +85,9 @@ def _format_figure(value: float | None) -> str:
 def simulated_often(
     loaded: LoadedModel, load: Workload, engine: str, runs: int, on_text: Callable[[str], None]
 ) -> tuple[dict[str, Any], list[int]]:
-    """The figures of `runs` runs with the seeds from that of `load` on, and the seeds of those with a violation.
+    """Simulate `runs` consecutive seeds from `load.seed`. Return the combined metrics and the seeds with a violation.
 
-    Counts are added up, and means are averaged over the runs. After Ctrl-C the figure `runs` is smaller than asked for.
+    Counts are summed, and means are averaged over the runs. After Ctrl-C, the metric `runs` is smaller than requested.
     """
     require_pure(loaded, load)
     rows: dict[int, dict[str, Any]] = {}
@@ -112,9 +112,9 @@ def simulated_often(
 
 
 def simulated(loaded: LoadedModel, load: Workload, engine: str) -> dict[str, Any]:
-    """The figures of one run, waits judged against the model's own order.
+    """Return the metrics of one run. The model's own order (causal or semantic) decides which waits are false.
 
-    Raises UsageError where the model is not made for the load or has no such kernel, ModelError where it fails.
+    Raises UsageError if the model does not support the load or lacks the requested kernel, ModelError if it fails.
     """
     widest = ("unicast", "multicast")
     if loaded.model.load == "unicast" and load.load != "unicast":
@@ -145,7 +145,7 @@ def simulated(loaded: LoadedModel, load: Workload, engine: str) -> dict[str, Any
 
 
 def _compiled(loaded: LoadedModel, load: Workload, schedule: Any, truth: str) -> Any:
-    """The run of the kernel, if the model is one that has a kernel, with its default readings."""
+    """Run the model's kernel. Raises UsageError unless a kernel implements the model's readings and settings."""
     from .kernels import KERNELS, simulate
 
     changed = {id for id, (field, _) in type(loaded.model).readings().items() if loaded.readings[id] != field.default}

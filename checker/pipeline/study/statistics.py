@@ -1,4 +1,7 @@
-"""Means over seeds with confidence intervals, and the figures that are made of several means."""
+"""Statistics over the result rows of a study: means over seeds with confidence intervals, fits, and derived metrics.
+
+A derived metric combines several columns (`tables.COLUMNS`) of one row, and is None if one was not measured.
+"""
 
 from __future__ import annotations
 
@@ -13,15 +16,15 @@ LEVEL = 0.95
 Row = dict[str, Any]
 
 Figure = str | Callable[[Row], float | None]
-"""A column, or what is made of several; None where nothing was measured."""
+"""A column name, or a function of a row that returns None if the value was not measured."""
 
 
 class NothingMeasured(ValueError):
-    """There is no value of a figure, of any seed."""
+    """No seed has a value for the metric."""
 
 
 class Estimate(NamedTuple):
-    """A mean over seeds and its confidence interval (Student's t, 95 %); one seed alone has no interval."""
+    """A mean over seeds and its 95 % confidence interval (Student's t). A single seed has no interval."""
 
     mean: float
     low: float
@@ -29,13 +32,13 @@ class Estimate(NamedTuple):
     seeds: int
 
     def text(self, digits: int = 2) -> str:
-        """The mean with half the interval, which one seed alone has not."""
+        """Format the mean ± half the interval, or only the mean for a single seed."""
         half = (self.high - self.low) / 2
         return f"{self.mean:,.{digits}f} ± {half:,.{digits}f}" if self.seeds > 1 else f"{self.mean:,.{digits}f}"
 
 
 def estimate(values: Iterable[float]) -> Estimate:
-    """Of values that are one for each seed. Raises NothingMeasured without any."""
+    """Return the mean and confidence interval of one value per seed. Raises NothingMeasured if there are none."""
     x = np.array(list(values), dtype=np.float64)
     if not len(x):
         raise NothingMeasured("no seed has all figures that are needed")
@@ -47,26 +50,26 @@ def estimate(values: Iterable[float]) -> Estimate:
 
 
 class Rows:
-    """Rows of a study, looked up by what they are; figures are taken seed by seed, so differences are paired."""
+    """The result rows of a study, with filters by column. Metrics are taken per seed, so comparisons can be paired."""
 
     def __init__(self, rows: Sequence[Row]) -> None:
         self.rows = list(rows)
 
     def where(self, **wanted: Any) -> Rows:
-        """Those whose columns have these values."""
+        """Return the rows whose columns have the given values."""
         return Rows([r for r in self.rows if all(r[name] == value for name, value in wanted.items())])
 
     def values(self, column: str) -> list[Any]:
-        """The different values of a column, sorted."""
+        """Return the distinct values of a column, sorted."""
         return sorted({r[column] for r in self.rows})
 
     def by_seed(self, figure: Figure) -> dict[int, float]:
-        """A figure of each seed that has measured it."""
+        """Return the value of `metric` for each seed that measured it."""
         found = {r["seed"]: r[figure] if isinstance(figure, str) else figure(r) for r in self.rows}
         return {seed: float(value) for seed, value in found.items() if value is not None}
 
     def mean(self, figure: Figure) -> Estimate:
-        """The mean over seeds. Raises NothingMeasured."""
+        """Estimate the mean of `metric` over the seeds. Raises NothingMeasured."""
         found = self.by_seed(figure)
         if self.rows and not found:
             raise NothingMeasured("nothing was measured: no run has this figure at this --scale")
@@ -77,21 +80,21 @@ class Rows:
 
 
 def paired(one: Rows, other: Rows, figure: str, how: Callable[[float, float], float | None]) -> Estimate:
-    """The mean over the seeds that both have of a function of the two figures. Raises NothingMeasured."""
+    """Estimate the mean of `combine` over the two values of `metric` at each common seed. Raises NothingMeasured."""
     left, right = one.by_seed(figure), other.by_seed(figure)
     found = (how(left[seed], right[seed]) for seed in sorted(left.keys() & right.keys()))
     return estimate(value for value in found if value is not None)
 
 
 def exponent(sizes: Sequence[int], means: Sequence[float]) -> float:
-    """b of the fit a * n^b by least squares of the logarithms; not a number where there are fewer than two sizes."""
+    """Fit a * n^b by least squares on the logarithms and return b; NaN if there are fewer than two sizes."""
     if len(set(sizes)) < 2:
         return float("nan")
     return float(np.polyfit(np.log(sizes), np.log(means), 1)[0])
 
 
 def crossing(sizes: Sequence[int], ratios: Sequence[float]) -> float | None:
-    """Where a ratio passes 1 from below, on straight lines between the sizes; None where it does not."""
+    """Return the size at which the ratio first rises through 1, by linear interpolation; None if it never does."""
     for (n, r), (m, s) in zip(zip(sizes, ratios, strict=True), zip(sizes[1:], ratios[1:], strict=True), strict=False):
         if r < 1 <= s:
             return n + (m - n) * (1 - r) / (s - r)

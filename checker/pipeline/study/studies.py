@@ -1,4 +1,4 @@
-"""The studies: which points each of them has, at which scale."""
+"""Define the five studies (jang, prs, sa, gk, ks): the points (single simulations) that each runs at a given scale."""
 
 from __future__ import annotations
 
@@ -14,21 +14,21 @@ from .workload import Workload
 SIZES = (10, 20, 30, 40, 50)
 LOADS = ("unicast", "multicast")
 FULL_WARMUP, FULL_MEASURED = 10_000, 50_000
-"""Copies that each process receives in the paper's study (Section 6.2)."""
+"""The copies that each process receives in the study of Jang et al. (Section 6.2)."""
 SMALL = 0.02
-"""The scale unless another is asked for: 200 and 1,000 copies."""
+"""The default scale: 200 warm-up copies and 1,000 measured copies."""
 VARIED = 0.05
-"""The largest scale at which what the paper does not say is varied, and at which the other studies run."""
+"""The largest scale for variations of parameters that Jang's paper leaves open, and for the other studies."""
 VARIED_SEEDS = 3
 LEAST_WARMUP = 10
-"""Copies for each process there is that every process receives before it is measured, however small the scale."""
+"""At any scale, each process receives at least n times this many copies before it is measured."""
 LEAST_DELAYS = 20
-"""Mean delays that the warm-up lasts at least, since what copies carry depends on what is in transit."""
+"""The minimum warm-up in mean delays, since control information depends on the messages in transit."""
 LARGE = (100, 200, 500)
 LARGE_SEEDS = 2
 
 BASE = "base"
-"""The group of the points that the source itself has, or against which a group is judged."""
+"""The group of points that the paper itself has, or that other groups are compared with."""
 
 VARIATIONS: dict[str, dict[str, Any]] = {
     "delay 0.01 s": {"delay": 0.01},
@@ -42,13 +42,13 @@ VARIATIONS: dict[str, dict[str, Any]] = {
     "destinations binomial": {"destinations": "binomial"},
     "destinations 0..n": {"destinations": "with-none"},
 }
-"""What Jang et al. leave open, by the name of the group (reading J-21)."""
+"""Workload changes by group name, for the parameters that Jang et al. leave open (reading J-21)."""
 
 FORMS = tuple(
     tuple(f"PRS-{question}{letter}" for question, letter in enumerate(letters, 2))
     for letters in product("ab", "abcd", "ab")
 )
-"""The forms of PRS: replace or unite; learn and prune, prune, learn, neither; all of CB, or less."""
+"""The reading combinations of PRS: replace or unite; learn and prune, prune, learn or neither; carry all or less."""
 
 SHARES = (0.0, 0.25, 0.5, 0.75, 1.0)
 SA_SIZES = (4, 10, 20, 30, 40, 50)
@@ -58,8 +58,8 @@ RATIOS = {"delay 0.1 intervals": 0.01, "delay 1 interval": 0.1, "delay 10 interv
 
 @dataclass(frozen=True)
 class Settings:
-    """A study and its size. `scale` 1 is that of Jang's paper; `seeds` 5 are its five runs. `base_only`: without what
-    the paper does not say varied."""
+    """A study and its size. Jang's paper has `scale` 1 and 5 `seeds`. `base_only` omits the variations of parameters
+    that the paper leaves open."""
 
     study: str
     scale: float = SMALL
@@ -67,7 +67,7 @@ class Settings:
     base_only: bool = False
 
     def __post_init__(self) -> None:
-        """Raises UsageError for what is no study."""
+        """Raise UsageError for an unknown study, or a scale or number of seeds out of range."""
         if self.study not in STUDIES:
             raise UsageError(f"no study is called {self.study!r}: choose one of {', '.join(STUDIES)}")
         if not 0.0002 <= self.scale <= 1:
@@ -76,8 +76,8 @@ class Settings:
             raise UsageError("--seeds is a number between 1 and 1000")
 
     def load(self, processes: int, scale: float = 1.0, **changes: Any) -> Workload:
-        """A workload with the copies of this scale, `scale` at most, but a warm-up in which all get to know of all and
-        the packets in transit have become as many as they stay."""
+        """Return a workload at this study's scale, capped at `scale`. Its warm-up is long enough for every process to
+        hear from all others, and for the number of packets in transit to stabilise."""
         used = min(self.scale, scale)
         work = Workload(processes, measured=max(1, round(FULL_MEASURED * used)), **changes)
         copies_of_a_send = 1 if work.load == "unicast" else processes / 2
@@ -86,12 +86,12 @@ class Settings:
         return replace(work, warmup=max(round(FULL_WARMUP * used), least))
 
     def points(self) -> list[Point]:
-        """All points, with every seed."""
+        """Return all points of the study, with every seed."""
         points = list(dict.fromkeys(STUDIES[self.study](self)))
         return [point for point in points if point.group == BASE] if self.base_only else points
 
     def limits(self) -> list[str]:
-        """What of the study is smaller than `scale` and `seeds` ask for, a sentence for each part."""
+        """Return a sentence for each part of the study that runs smaller than `scale` and `seeds` request."""
         found = []
         what = "the points that vary what the paper does not say" if self.study == "jang" else f"study {self.study}"
         if self.scale > VARIED and not self.base_only:
@@ -105,7 +105,7 @@ class Settings:
 
 
 def _jang(s: Settings) -> Iterator[Point]:
-    """Section 6.2, and the same with what it does not say varied."""
+    """Yield the experiment of Jang's Section 6.2, and its variations of the parameters left open there."""
     for name in ("rst", "prs", "jang"):
         for n in SIZES:
             for load in LOADS:
@@ -117,7 +117,7 @@ def _jang(s: Settings) -> Iterator[Point]:
 
 
 def _prs(s: Settings) -> Iterator[Point]:
-    """The claims about Figures 2 and 3 for every form of PRS (reading J-19), a group for each; RST and Jang as base."""
+    """Yield Jang's experiment with one group per PRS variant (reading J-19), and RST and Jang as the base group."""
     for n in SIZES:
         for load in LOADS:
             work = s.load(n, VARIED, load=load)
@@ -129,13 +129,13 @@ def _prs(s: Settings) -> Iterator[Point]:
 
 
 def thresholds_of(n: int) -> dict[str, tuple[int, ...]]:
-    """The thresholds of SA that are compared, by name; "mixed": every other process has n^2, the others n + 1."""
+    """Return the SA thresholds to compare, by name. In "mixed", processes alternate between n + 1 and n^2."""
     mixed = tuple(n + 1 if p % 2 == 0 else n * n for p in range(n))
     return {"n+1": (n + 1,), "2n": (2 * n,), "n^2/2": (max(n + 1, n * n // 2),), "n^2": (n * n,), "mixed": mixed}
 
 
 def _sa(s: Settings) -> Iterator[Point]:
-    """The open questions of Sanchez and Alvarez, C-SA-FW1 to 4: unicasts, as in their paper."""
+    """Yield the points for the open questions of Sanchez and Alvarez (C-SA-FW1 to 4): unicasts, as in their paper."""
     for n in SA_SIZES:
         for delay in (0.1, 1.0):
             load = s.load(n, VARIED, load="unicast", delay=delay)
@@ -146,7 +146,7 @@ def _sa(s: Settings) -> Iterator[Point]:
 
 
 def _gk(s: Settings) -> Iterator[Point]:
-    """What semantic order gains over causal order (GK-20), as the share of sends that depend on something varies."""
+    """Yield points that compare semantic with causal order (GK-20), varying the share of dependent sends."""
     for n in GK_SIZES:
         for load in LOADS:
             for delay in (0.1, 1.0):
@@ -157,7 +157,7 @@ def _gk(s: Settings) -> Iterator[Point]:
 
 
 def _ks(s: Settings) -> Iterator[Point]:
-    """The overhead of KS and of others as a fraction of RST's; and of KS and Jang for many processes."""
+    """Yield points for the overhead of KS and others relative to RST, and for KS and Jang with many processes."""
     for group, delay in RATIOS.items():
         for n in SIZES:
             for load in LOADS:
@@ -181,7 +181,7 @@ LARGE_COPIES: dict[tuple[str, int], dict[str, Any]] = {
     ("multicast", 200): {"warmup": 1000, "measured": 500},
     ("multicast", 500): {"warmup": 2000, "measured": 500},
 }
-"""Copies for many processes, where every one is expensive: enough to know of every sender."""
+"""Run lengths for many processes, where each copy is expensive: just enough to hear from every sender."""
 
 STUDIES: dict[str, Callable[[Settings], Iterator[Point]]] = {
     "jang": _jang,

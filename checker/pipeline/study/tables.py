@@ -1,7 +1,7 @@
-"""The Parquet tables of the studies, column by column, and the files that hold them.
+"""The schema of a study's Parquet result table, and the reading and writing of its files.
 
-`DIR/points/*.parquet` is one table, RESULTS, with one row in each file: a point that is finished. A figure of which the
-point has measured nothing is null.
+`DIR/points/*.parquet` is one table, `RESULTS`. Each file has one row: a finished point (a single simulation). A metric
+that the point did not measure is null.
 """
 
 from __future__ import annotations
@@ -72,12 +72,12 @@ RESULTS = pa.schema([pa.field(name, kind, metadata={"comment": text}) for name, 
 
 
 def folder(out: Place) -> Place:
-    """Where the finished points of a study are."""
+    """Return the folder that holds the finished points of a study."""
     return out / "points"
 
 
 def write_point(out: Place, row: dict[str, Any]) -> None:
-    """Keep a finished point: its file is whole, or not there. Raises EnvironmentProblem."""
+    """Save the row of a finished point atomically. Raises EnvironmentProblem."""
     table = pa.Table.from_pylist([row], schema=RESULTS)
     target = folder(out) / f"{row['key']}.parquet"
     try:
@@ -87,12 +87,12 @@ def write_point(out: Place, row: dict[str, Any]) -> None:
 
 
 def finished(out: Place) -> set[str]:
-    """The keys of the points that are there."""
+    """Return the keys of the finished points."""
     return {path.stem for path in folder(out).glob("[!.]*.parquet")}
 
 
 def read_points(out: Place, keys: Iterable[str]) -> list[dict[str, Any]]:
-    """The rows of those points that are there. Raises EnvironmentProblem for a file that is no such table."""
+    """Return the rows of the finished points among `keys`. Raises EnvironmentProblem for an invalid file."""
     rows = []
     for key in keys:
         path = folder(out) / f"{key}.parquet"
@@ -109,4 +109,4 @@ def _row(path: Place, key: str) -> dict[str, Any]:
         raise EnvironmentProblem(f"{path}: not a finished point of a study: {str(error).splitlines()[0]}") from None
     if len(rows) != 1 or rows[0]["key"] != key:
         raise EnvironmentProblem(f"{path}: not the finished point that its name says")
-    return measured_only(rows[0], rows[0]["algorithm"], rows[0]["truth"])  # older files have 0 there
+    return measured_only(rows[0], rows[0]["algorithm"], rows[0]["truth"])  # older files have 0 for null

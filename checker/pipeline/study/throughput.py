@@ -1,4 +1,4 @@
-"""How fast the compiled algorithms are."""
+"""Benchmark the compiled algorithms in deliveries per second."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from .workload import Workload, draw
 
 
 class Measured(NamedTuple):
-    """One run: CPU time in seconds, and how many deliveries there were in each."""
+    """One benchmark run. `seconds` is CPU time."""
 
     algorithm: str
     load: str
@@ -21,9 +21,9 @@ class Measured(NamedTuple):
 
 
 def measure(names: Sequence[str], sizes: Sequence[int], deliveries: int, say: Callable[[str], None]) -> list[Measured]:
-    """One run for each algorithm, load and size.
+    """Time one run for each algorithm, load and number of processes.
 
-    The first run of each algorithm only compiles it, or loads what was compiled.
+    An untimed first run compiles each algorithm, or loads its compiled code.
     """
     measured = []
     for name in names:
@@ -37,7 +37,7 @@ def measure(names: Sequence[str], sizes: Sequence[int], deliveries: int, say: Ca
 
 
 def table(measured: Sequence[Measured]) -> list[list[str]]:
-    """Rows for algorithm and load, columns for sizes, deliveries in a second in the cells."""
+    """Return a table of deliveries per second, with a row per algorithm and load, and a column per size."""
     sizes = list(dict.fromkeys(each.processes for each in measured))
     rows = [["algorithm", "load", *(f"n = {n}" for n in sizes)]]
     for name, load in dict.fromkeys((each.algorithm, each.load) for each in measured):
@@ -47,7 +47,7 @@ def table(measured: Sequence[Measured]) -> list[list[str]]:
 
 
 def _run(name: str, n: int, load: str, deliveries: int) -> Measured:
-    """A run in which a third of the copies only fills what processes know."""
+    """Time one run, in which the first third of the copies is the warm-up."""
     each = max(3, deliveries // n)
     channel, dependence = ("fifo", 0.5) if name == "gk" else ("unordered", None)
     schedule = draw(

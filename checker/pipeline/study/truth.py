@@ -1,8 +1,8 @@
-"""What order asks for, tracked beside an algorithm: which waits are false because nothing is outstanding any more.
+"""Track the true message order beside a compiled algorithm, to detect *false* (needless) waits.
 
-CAUSAL: every message to j in the causal past of m is delivered at j (matrices of counts, as in RST). SEMANTIC: every
-message to j on which m depends is; a send depends on at most one event of its process, the latest, and a delivery on
-its send, so what m depends on is a chain of messages.
+CAUSAL: j may deliver m once it has delivered every message to j in m's causal past (counter matrices, as in RST).
+SEMANTIC: the same for the messages on which m depends. A send depends at most on the latest event of its process, and a
+delivery on its send, so these messages form a chain.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ TRUTHS = {"none": NONE, "causal": CAUSAL, "semantic": SEMANTIC}
 
 
 class Truth(NamedTuple):
-    """known[p, d, k]: messages from k to d in the past of p; carried[slot] the same of a message; taken[p, k]: messages
-    of k delivered at p. parent[m]: the message on which m directly depends, or -1; latest[p]: that of the latest event
-    of p; settled[m]: m and all before it are delivered everywhere; left[m]: copies not yet delivered."""
+    """Causal order: known[p, d, k] counts sends from k to d in p's past, carried[slot] those in a message's past, and
+    taken[p, k] p's deliveries from k. Semantic order: parent[m] is m's direct dependency (or -1), latest[p] the message
+    of p's latest event, left[m] m's undelivered copies; settled[m]: m and its ancestors are delivered everywhere."""
 
     kind: int
     known: NDArray[np.int32]
@@ -35,7 +35,7 @@ class Truth(NamedTuple):
 
 
 def truth_of(kind: str, schedule: Schedule, slots: int) -> Truth:
-    """The beginning: nothing sent."""
+    """Return the initial tracker for the order `kind`: none, causal or semantic."""
     n = schedule.processes if kind == "causal" else 0
     messages = len(schedule.sent) if kind == "semantic" else 0
     return Truth(
@@ -52,7 +52,7 @@ def truth_of(kind: str, schedule: Schedule, slots: int) -> Truth:
 
 @part
 def note_send(t: Any, schedule: Any, i: int, m: int, slot: int) -> None:
-    """Process i sends m."""
+    """Record that process i sends message m."""
     if t.kind == CAUSAL:
         copy(t.carried[slot], t.known[i])
         for c in range(schedule.first[m], schedule.first[m + 1]):
@@ -65,7 +65,7 @@ def note_send(t: Any, schedule: Any, i: int, m: int, slot: int) -> None:
 
 @part
 def note_delivery(t: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
-    """Process j delivers m of i."""
+    """Record that process j delivers message m from i."""
     if t.kind == CAUSAL:
         n = schedule.processes
         for d in range(n):
@@ -82,7 +82,7 @@ def note_delivery(t: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> N
 
 @part
 def is_free(t: Any, schedule: Any, delivered: Any, j: int, m: int, slot: int) -> bool:
-    """Whether the order that is tracked lets j deliver m now. Without one nothing is known, and the answer is no."""
+    """Return whether the tracked order lets j deliver m now. Return False if no order is tracked."""
     if t.kind == CAUSAL:
         for k in range(schedule.processes):
             if t.carried[slot, j, k] > t.taken[j, k]:

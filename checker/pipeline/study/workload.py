@@ -1,4 +1,7 @@
-"""What is sent when, to whom, and when it arrives: drawn once from a seed, and the same for every algorithm."""
+"""Generate simulation workloads: who sends when and to whom, and when each copy (a message to one destination) arrives.
+
+A `Workload` holds the parameters. Its `Schedule` is drawn once from the seed, and is the same for every algorithm.
+"""
 
 from __future__ import annotations
 
@@ -24,14 +27,14 @@ MOST_COPIES = 100_000_000
 
 @dataclass(frozen=True)
 class Workload:
-    """The parameters of a load; times are in seconds.
+    """The parameters of a workload with n `processes`. Times are in seconds.
 
-    `processes` n; `load`: unicast (destination uniform among the others), multicast, broadcast (all others);
-    `destinations`: how many a multicast has: "uniform" on 1..n-1, "half" (n/2, rounded down), "binomial" (each
-    other process with 1/2, at least one) or "with-none" (uniform on 0..n-1 or, for an even n, 0..n, cut to n-1; a
-    send to nobody is none). `interval`, `delay`: means; their shapes are names in `drawing.SHAPES`. `warmup`,
-    `measured`: copies that every process receives before and while it is measured. `dependence`: the share of sends
-    that depend on the latest event of their process (semantic order); None where no such order is wanted.
+    `load`: unicast (to a uniformly chosen other process), multicast, or broadcast (to all others). `destinations`: the
+    size of a multicast: "uniform" on 1..n-1, "half" (n/2, rounded down), "binomial" (each other process with
+    probability 1/2, at least one) or "with-none" (uniform on 0..n-1, or for even n on 0..n capped at n-1; empty sends
+    are dropped). `interval`, `delay`: means, with shapes from `random_streams.DISTRIBUTIONS`. `warmup`, `measured`:
+    copies that each process receives before and during measurement. `dependence`: the share of sends that depend on
+    their process's latest event; None without semantic order.
     """
 
     processes: int
@@ -48,7 +51,7 @@ class Workload:
     dependence: float | None = None
 
     def __post_init__(self) -> None:
-        """Raises ConfigurationError for what describes no load."""
+        """Raise ConfigurationError if a parameter is invalid."""
         choices = {
             "load": LOADS,
             "destinations": DESTINATION_COUNTS,
@@ -76,26 +79,26 @@ class Workload:
             raise ConfigurationError("dependence is a share between 0 and 1")
 
     def as_dict(self) -> dict[str, Any]:
-        """The parameters by name."""
+        """Return the parameters by name."""
         return {f.name: getattr(self, f.name) for f in fields(self)}
 
 
 class Schedule(NamedTuple):
-    """A drawn load as arrays, for the kernels too. Processes are 0..n-1, messages m are in the order of their sends,
-    and copies c are in the order of messages, destinations ascending.
+    """A generated workload as a struct of arrays, usable by kernels. Processes are 0..n-1, messages m are in send
+    order, and copies c are sorted by message and then by destination.
 
     Attributes:
-        sender, number: of message m; its number among those of its sender, from 1.
-        sent: when it is sent.
-        first: copies of m are first[m] .. first[m + 1] - 1.
-        mask: (messages, words) the destinations as a set of bits.
-        dest, message, delay: of copy c.
-        arrived: when it arrives, in order of its channel where that is fifo.
-        measured: whether it is measured, by its rank among those that arrive at its destination.
-        events: in order of time: m for the send of m, ~c for the arrival of c.
-        dependent: whether m depends on the latest event of its process; empty where no such order is wanted.
-        window: (start, stop) of the time in which all processes are measured; sends count there.
-        seed, shape, mean: of the delays, for packets that the load does not know of.
+        sender, number: the sender of message m, and m's number among that sender's messages, from 1.
+        sent: the send time of m.
+        first: the copies of m are first[m] .. first[m + 1] - 1.
+        mask: the destinations of m as a bit set; shape (messages, words).
+        dest, message, delay: the destination, message and network delay of copy c.
+        arrived: the arrival time of c, which respects channel order on FIFO channels.
+        measured: whether c is measured, which depends on its arrival rank at its destination.
+        events: all events in time order: m for the send of m, ~c for the arrival of c.
+        dependent: whether m depends on the latest event of its process; empty without semantic order.
+        window: (start, stop) of the time in which all processes are measured; per-send metrics use it.
+        seed, shape, mean: the delay distribution for packets that are not in the schedule, such as signals.
         processes: n.
     """
 
@@ -119,9 +122,9 @@ class Schedule(NamedTuple):
 
 
 def draw(load: Workload) -> Schedule:
-    """The schedule of a load: sends go on until every process has received its warm-up and its measured copies.
+    """Generate a schedule in which sends continue until every process has received its warm-up and measured copies.
 
-    Every process draws from streams of its own, so the beginning of a longer run is the shorter run.
+    Each process draws from its own random streams, so a shorter run is a prefix of a longer one.
     """
     copies_each = load.warmup + load.measured
     sends = copies_each / _mean_count(load)
@@ -141,9 +144,9 @@ def _mean_count(load: Workload) -> float:
 
 
 def _drawn(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any], NDArray[np.bool_], list[Floats]]:
-    """Sender, time, destinations, dependence of all sends in order of time; and the delays by process.
+    """Draw the sender, time, destinations and dependence of all sends in time order, and each process's delays.
 
-    The destinations are a matrix (sends, n) of truth values, or of unicasts a vector.
+    The destinations are a Boolean matrix (sends, n), or a vector for unicasts.
     """
     n = load.processes
     senders, times, chosen, dependent, delays = [], [], [], [], []
@@ -171,13 +174,13 @@ def _drawn(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any], NDAr
 
 
 def _destination(load: Workload, i: int, sends: int) -> Ints:
-    """The destinations of the unicasts of process i: uniform among the others."""
+    """Draw the destinations of process i's unicasts, uniformly among the other processes."""
     drawn = stream(load.seed, i, DESTINATIONS).integers(0, load.processes - 1, sends)
     return drawn + (drawn >= i)
 
 
 def _copies(chosen: NDArray[Any]) -> tuple[Ints, Ints]:
-    """Message and destination of every copy."""
+    """Return the message and the destination of every copy."""
     if chosen.ndim == 1:
         return np.arange(len(chosen)), chosen
     message, dest = np.nonzero(chosen)
@@ -185,7 +188,7 @@ def _copies(chosen: NDArray[Any]) -> tuple[Ints, Ints]:
 
 
 def _destinations(load: Workload, i: int, sends: int) -> NDArray[np.bool_]:
-    """(sends, n) the destinations of the sends of process i."""
+    """Draw the destinations of process i's multicasts or broadcasts, as a Boolean matrix (sends, n)."""
     n = load.processes
     others = n - 1
     generator = stream(load.seed, i, DESTINATIONS)
@@ -208,7 +211,7 @@ def _destinations(load: Workload, i: int, sends: int) -> NDArray[np.bool_]:
 
 
 def _counts(load: Workload, i: int, sends: int) -> Ints:
-    """How many destinations each multicast has."""
+    """Draw the number of destinations of each multicast."""
     n = load.processes
     if load.destinations == "half":
         return np.full(sends, max(1, n // 2))
@@ -223,7 +226,7 @@ def _cut(
     load: Workload, sender: Ints, sent: Floats, chosen: NDArray[Any], dependent: NDArray[np.bool_],
     delays: list[Floats],
 ) -> Schedule | None:  # fmt: skip
-    """The schedule up to the time at which every process has received enough; None where it was not drawn so far."""
+    """Return the schedule up to the time when every process has received enough; None if too few sends were drawn."""
     n = load.processes
     message, dest = _copies(chosen)
     delay = np.empty(len(dest))

@@ -1,7 +1,6 @@
-"""From the bytes of a log to its table of events.
+"""Log readers: parse the bytes of a log file into a table of events.
 
-`encodings` gives lines of text, and `detection` chooses their format. `ndjson`, `line_formats`, `json_documents`,
-`spans`, `clock_lines` and `shiviz` (with `expressions` and `matching`) turn them into `records`; `columns` reads
-Parquet and `own_traces` our traces. `fields` decides which field means what. `words`, `times` and `clock_texts`
-read values.
+`encodings` decodes lines, and `detection` chooses the format. `ndjson`, `line_formats`, `json_documents`, `spans`,
+`clock_lines` and `shiviz` (with `regex_process`) produce `records`; `parquet_logs` and `precede_traces` produce tables
+directly. `fields` infers what each field means. `vocabulary`, `times` and `clock_parser` parse single values.
 """

@@ -1,6 +1,7 @@
-"""Text logs with vector clocks, read without an expression: ShiViz's two lines, GoVector's files, and single lines.
+"""Read text logs with vector clocks without a user's regular expression: ShiViz (two lines), GoVector, or single lines.
 
-The clock may stand anywhere in a line. The host is the word whose own entry of the clock counts its events.
+The clock may appear anywhere in a line. The reader infers which word names the host (the process): it is the word whose
+own clock entry counts that host's events.
 """
 
 from __future__ import annotations
@@ -21,16 +22,16 @@ from .words import Words
 
 RUN = re.compile(r"=== (.{1,200}) ===\s*+$")
 GOVECTOR_RUN = re.compile(r"Execution #\w{3} \w{3} ")
-"""GoVector heads an appended run with the time at which the process started, which differs between processes."""
+"""GoVector's heading for an appended run: the start time of the process, which differs between processes."""
 MOST_CANDIDATES = 20
 SAMPLED = 300
 Place = tuple[int, int]
-"""Where the host stands: 0 before the clock, 1 behind it, 2 as the container; and the index of the word there."""
+"""Where a line names its host: (0 before the clock, 1 after it, 2 the container prefix; word index there)."""
 PLACES = [(0, -1), *((0, i) for i in range(8)), (1, 0), (1, 1), (1, 2), (1, -1), (0, -2), (0, -3), (2, 0)]
 
 
 class ClockLine(NamedTuple):
-    """A line with a clock; `words` are those before it, those behind it, and the container."""
+    """A line split at its clock. `words` holds the words before the clock, those after it, and the container name."""
 
     clock: Clock
     spelt: str
@@ -38,7 +39,7 @@ class ClockLine(NamedTuple):
     time: str | None
 
     def host(self, place: Place) -> str:
-        """The word at a place, without brackets, `host=` or a path; empty if there is none."""
+        """Return the word at `position` without brackets, `host=` or a path; an empty string if there is none."""
         words, index = self.words[place[0]], place[1]
         word = words[index] if -len(words) <= index < len(words) else ""
         if isinstance(self.clock, dict) and word in self.clock:
@@ -46,14 +47,14 @@ class ClockLine(NamedTuple):
         return word.rpartition("=")[2].rpartition("/")[2].strip("[]()<>:,;|@\"'")
 
     def fits(self, place: Place) -> bool:
-        """Whether the word at a place can be the host."""
+        """Return whether the word at `position` can be the host."""
         return self.host(place) in self.clock if isinstance(self.clock, dict) else bool(self.host(place))
 
 
 class Shape(NamedTuple):
-    """How a log writes events. `lines` is 2 if the text of an event has a line of its own, else 1.
+    """The layout of a log's events. `lines` is 2 if an event's text has its own line, otherwise 1.
 
-    `rival` is a sentence if another word fits as the host equally well.
+    `ambiguity` is an error message if another word fits equally well as the host.
     """
 
     place: Place
@@ -63,7 +64,7 @@ class Shape(NamedTuple):
 
 
 def clock_line(line: str) -> ClockLine | None:
-    """A line split at its clock. Of several, a map that names a word of the line wins, and then the last."""
+    """Split a line at its clock. Among several clocks, prefer a map that names a word of the line, then the last."""
     if len(line) > LONGEST_CLOCK or not CANDIDATE.search(line):
         return None
     lead, rest = split_lead(line)
@@ -81,7 +82,7 @@ def clock_line(line: str) -> ClockLine | None:
 
 
 def shape_of(lines: Sequence[Line]) -> Shape | None:
-    """The shape of a log that begins with these lines; None if they have no clocks with hosts."""
+    """Infer the layout from a log's first lines. Return None if they have no clocks with hosts."""
     lines = _by_container(lines)
     found = dict(islice(((i, one) for i, (_, line) in enumerate(lines) if (one := clock_line(line))), SAMPLED))
     spelt = {kind: [one for one in found.values() if isinstance(one.clock, kind)] for kind in (dict, list)}
@@ -102,13 +103,13 @@ def shape_of(lines: Sequence[Line]) -> Shape | None:
 
 
 def _side(lines: Sequence[Line], clocks: set[int]) -> int:
-    """Whether the text of an event is below its clock (1) or above it (-1): the side on which more clocks have one."""
+    """Return 1 if event texts are below their clocks and -1 if above, by which side has text for more clocks."""
     texts = {i for i, (_, line) in enumerate(lines) if not RUN.match(line) and not line.strip().isdigit()} - clocks
     return max((1, -1), key=lambda side: sum(i + side in texts for i in clocks))
 
 
 def _by_container(lines: Sequence[Line]) -> Sequence[Line]:
-    """The lines of each container together, since containers interleave the two lines of their events."""
+    """Sort the lines by container, because containers interleave the two lines of their events."""
     return sorted(lines, key=lambda line: split_prefix(line[1])[0] or "")
 
 
@@ -118,7 +119,7 @@ def _groups(lines: Sequence[ClockLine], place: Place) -> list[int]:
 
 
 def _score(lines: Sequence[ClockLine], place: Place) -> int:
-    """A point for each line that can have its host at this place, and one for each tick of that host's clock."""
+    """Score one point per line that can have its host at `position`, and one per tick of that host's clock."""
     last: dict[str, dict[str | int, int]] = {}
     ticks: dict[str, Counter[str | int]] = {}
     score = 0
@@ -136,7 +137,7 @@ def _score(lines: Sequence[ClockLine], place: Place) -> int:
 
 
 def entries(shape: Shape, lines: Sequence[Line], words: Words, default: str) -> Iterator[Entry]:
-    """The events of a log, each at the line of its clock, and the lines that belong to no event."""
+    """Yield the events of a log, each at the line of its clock, and the lines that belong to no event."""
     lines = _by_container(lines) if shape.lines == 2 else lines
     records, good = {}, set()
     for i, (_, line) in enumerate(lines):
@@ -172,7 +173,7 @@ def entries(shape: Shape, lines: Sequence[Line], words: Words, default: str) -> 
 
 
 class _Runs:
-    """Tells the runs of one file apart: by their headings, or by a host that starts again with its first clock."""
+    """Separates the runs in one file, by their headings or by a host that restarts with its first clock."""
 
     def __init__(self) -> None:
         self.title = ""

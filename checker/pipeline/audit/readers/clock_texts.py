@@ -1,4 +1,4 @@
-"""Vector clocks as JSON, Python, Java and Go print them. No expression here backtracks."""
+"""Parse vector clocks as JSON, Python, Java and Go print them. None of the regular expressions backtracks."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ LARGEST = 2**53
 MOST_ENTRIES = 4096
 LONGEST_CLOCK = 1_000_000
 CANDIDATE = re.compile(r"\{[^{}]++\}|map\[[^\[\]]++\]|[\[(<] *+\d++(?:[,; ]++\d++)++ *+[\])>]")
-"""A part of a line that may be a clock."""
+"""Matches a part of a line that may be a clock."""
 _ENTRY = re.compile(
     r"""\s*+(?:"([^"]*+)"|'([^']*+)'|([^\s,;="']{1,200}))\s*+(?::|=>?|->)\s*+(\d{1,17}+)(?:[\s,;]++|$)"""
 )
@@ -22,7 +22,7 @@ Clock = dict[str, int] | list[int]
 
 
 def parse_clock(text: str) -> Clock | str:
-    """The clock in `{"a": 1}`, `{'a': 1}`, `{a=1}`, `map[a:1]` or `[1, 0]`, or a sentence on why it is none."""
+    """Parse `{"a": 1}`, `{'a': 1}`, `{a=1}`, `map[a:1]` or `[1, 0]`. Return the clock, or an error message."""
     if len(text) > LONGEST_CLOCK:
         return f"the clock has more than {LONGEST_CLOCK:,} characters"
     found = _value(text.strip().replace('\\"', '"') if '{\\"' in text else text.strip())

@@ -1,4 +1,4 @@
-"""Parquet logs: one row an event, with columns that are named like the fields of any other log."""
+"""Read Parquet logs: one row per event, with columns named like the fields of any other log."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ MOST_ROWS = 1_000_000
 
 
 def is_parquet(path: Path) -> bool:
-    """Whether a file begins as Parquet files do."""
+    """Return whether a file starts with Parquet's magic bytes."""
     with path.open("rb") as file:
         return file.read(4) == MAGIC
 
@@ -38,7 +38,7 @@ def _opened(path: Place) -> Iterator[parquet.ParquetFile]:
 
 
 def first_records(path: Path, count: int) -> list[Record]:
-    """The first rows. Raises EnvironmentProblem."""
+    """Return the first `count` rows as records. Raises EnvironmentProblem."""
     with _opened(path) as source:
         batch = next(source.iter_batches(count), None)
         maps = {column.name for column in source.schema_arrow if pa.types.is_map(column.type)}
@@ -53,7 +53,7 @@ def _value(value: Any, is_map: bool) -> Any:
 
 
 def read(path: Path, layout: Layout, file: int, default: str) -> pa.Table:
-    """The EVENTS of a Parquet file. Raises EnvironmentProblem."""
+    """Read a Parquet file as an `EVENTS` table. Raises EnvironmentProblem."""
     return pa.concat_tables([EVENTS.empty_table(), *read_row_groups(path, None, layout, file, default)])
 
 
@@ -64,12 +64,12 @@ def row_group_sizes(path: Path) -> list[int]:
 
 
 def read_row_groups(path: Place, groups: range | None, layout: Layout, file: int, default: str) -> Iterator[pa.Table]:
-    """Yield the EVENTS of consecutive row groups (None: of all). Raises EnvironmentProblem."""
+    """Yield `EVENTS` tables for a range of row groups (None: all). Raises EnvironmentProblem."""
     with _opened(path) as source:
         row = 1 + sum(source.metadata.row_group(group).num_rows for group in range(groups.start if groups else 0))
         wanted = [name for name in layout.names if name in source.schema_arrow.names] or source.schema_arrow.names[:1]
         for batch in source.iter_batches(MOST_ROWS, row_groups=groups, columns=wanted):
             table = pa.Table.from_batches([batch])
-            table.validate(full=True)  # texts from outside may hold anything
+            table.validate(full=True)  # untrusted strings may hold anything
             yield normalised(table, np.arange(row, row + table.num_rows), file, default, layout)
             row += table.num_rows

@@ -1,4 +1,4 @@
-"""The format of a log: the one that explains most of its first lines."""
+"""Detect the format of a log: choose the one that parses most of its first lines as events."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ LINE_READERS: dict[str, line_formats.LineReader] = {
 SAMPLED = 2000
 LONGEST_SAMPLED = 100_000
 MOST_SAMPLED = 2**20
-"""Characters of all sampled lines."""
+"""The limit on the total number of characters in the sampled lines."""
 
 
 @dataclass
 class Reading:
-    """The user's options for reading logs, and the files that were left out: `notes` if harmless, else `doubts`."""
+    """The user's options for reading logs. Skipped files are recorded in `notes` if harmless, else in `doubts`."""
 
     parser: shiviz.Parser | None = None
     seconds: float = 60.0
@@ -45,12 +45,12 @@ class Reading:
     piped: set[Path] = field(default_factory=set)
     """Temporary copies of standard input and of pipes."""
     fetched: dict[Path, HdfsPath] = field(default_factory=dict)
-    """Temporary copies of logs on HDFS, with their originals."""
+    """Maps each temporary copy of an HDFS log to its original."""
     left_out: set[Path] = field(default_factory=set)
-    """The files that `notes` and `doubts` name."""
+    """The files that `notes` and `doubts` mention."""
 
     def name(self, path: Path) -> str:
-        """What the report calls a log."""
+        """Return the name of a log in the report."""
         return escape_name(path.name if path in self.piped else str(self.fetched.get(path, path)))
 
 
@@ -61,7 +61,7 @@ def escape_name(name: str) -> str:
 
 @dataclass(frozen=True)
 class Form:
-    """The format of a log with all that its reader needs; `skip` lines at its top hold its own expression."""
+    """A log's format and everything that its reader needs. The first `skip` lines hold the log's own ShiViz parser."""
 
     format: str
     layout: Layout = STANDARD
@@ -71,7 +71,7 @@ class Form:
     skip: int = 0
 
     def entries(self, lines: Iterable[Line], default: str = "") -> Iterator[Entry]:
-        """What the lines hold, for the formats that are read line by line."""
+        """Parse the lines into entries, for the formats that are read line by line."""
         if self.header:
             return line_formats.csv_entries(self.header, lines, self.layout.words)
         if self.shape:
@@ -80,7 +80,7 @@ class Form:
 
 
 def form_of(path: Path, reading: Reading) -> Form:
-    """How a file is read. Raises EnvironmentProblem where no format fits, or two fit equally well."""
+    """Detect the format of a file. Raises EnvironmentProblem if no format fits, or if two fit equally well."""
     standard = replace(STANDARD, words=reading.words)
     if columns.is_parquet(path):
         return Form(PARQUET, layout_of(columns.first_records(path, SAMPLED), reading.fields, reading.words))
@@ -139,7 +139,7 @@ def _layout(entries: Iterable[Entry], reading: Reading) -> Layout:
 
 
 def form_of_lines(lines: Sequence[Line], reading: Reading, name: str) -> Form | None:
-    """The form that explains most of these lines; None if none explains any. Raises EnvironmentProblem for a tie."""
+    """Return the format that parses most of these lines, or None if none fits. Raises EnvironmentProblem on a tie."""
     found: list[tuple[tuple[bool, int], set[int], Form]] = []
     for form in _candidates(lines, reading):
         entries = [entry for entry in form.entries(lines) if isinstance(entry[1], dict)]
@@ -168,7 +168,7 @@ def form_of_lines(lines: Sequence[Line], reading: Reading, name: str) -> Form | 
 
 
 def _is_event(record: Mapping[str, object], form: Form) -> bool:
-    """Whether a record tells something about messages."""
+    """Return whether a record carries information about messages."""
     layout = form.layout
     if any(record.get(name) for name in layout.fields.get("clock", ())):
         return bool(form.shape) or form.format != PAIRS or not layout.missing
@@ -177,7 +177,7 @@ def _is_event(record: Mapping[str, object], form: Form) -> bool:
 
 
 def _candidates(lines: Sequence[Line], reading: Reading) -> Iterator[Form]:
-    """The forms to try. Of two that explain the same lines, the earlier one says more about them."""
+    """Yield the formats to try. Of two that parse the same lines, the earlier one extracts more information."""
     standard = replace(STANDARD, words=reading.words)
     yield Form(NDJSON, standard)
     if header := line_formats.find_header(lines, reading.fields.values(), reading.words):

@@ -1,4 +1,4 @@
-"""The lines of a log, however it was saved: gzip, byte-order marks, UTF-16, Windows-1252, any line ends."""
+"""Decode a log into lines, however it was saved: gzip, byte-order marks, UTF-16, Windows-1252, any line ends."""
 
 from __future__ import annotations
 
@@ -16,29 +16,29 @@ from ....files import WINDOWS_BYTES, encoding_of
 BLOCK = 8 * 2**20
 LONGEST_LINE = 16 * 2**20
 TOO_LONG = "{(too long)"
-"""Stands for a line of more than `LONGEST_LINE` characters."""
+"""The placeholder for a line of more than `MAX_LINE_LENGTH` characters."""
 LARGEST_WHOLE = 512 * 2**20
-"""Characters of a log that has to be in memory as one text."""
+"""The most characters in a log that must be held in memory as one string."""
 MOST_UNPACKED = 300
-"""How many times its own size a gzip file may hold, beyond the first block."""
+"""The largest compression ratio accepted for a gzip file, beyond its first block."""
 GZIP = b"\x1f\x8b"
 COLOUR = re.compile(r"\x1b\[[0-9;]{0,20}[mK]")
 PREFIX = re.compile(r"([A-Za-z0-9][\w.-]{0,200}+) ++\|(?: |$)|\[pod/([\w.-]{1,253}+)/[\w.-]{1,63}+\] ?")
-"""What `docker compose logs` and `kubectl logs --prefix` put before a line."""
+"""Matches the prefix that `docker compose logs` and `kubectl logs --prefix` add to each line."""
 
 Line = tuple[int, str]
-"""The number of a line, from 1, and its text."""
+"""A line number (from 1) and the line's text."""
 
 
 def is_plain(path: Path) -> bool:
-    """Whether a file is uncompressed UTF-8 whose lines end with a line feed, so that Spark can split it."""
+    """Return whether a file is uncompressed UTF-8 with line feeds, so that Spark's workers can read it in parts."""
     with path.open("rb") as file:
         head = file.read(2**16)
     return not head.startswith(GZIP) and encoding_of(head) == "utf-8-sig" and b"\n" in head
 
 
 def pieces(path: Path) -> Iterator[str]:
-    """The text of a log in pieces of `BLOCK` characters, with line feeds as line ends. Raises EnvironmentProblem."""
+    """Yield a log's text in chunks of `BLOCK_SIZE` characters, with normalised line ends. Raises EnvironmentProblem."""
     try:
         with path.open("rb") as file:
             is_packed = file.peek(2).startswith(GZIP)
@@ -53,12 +53,12 @@ def pieces(path: Path) -> Iterator[str]:
 
 
 def beginning(path: Path) -> str:
-    """The first piece of a log. A few more are read, so that a gzip file that unpacks without end is refused early."""
+    """Return the first chunk of a log. Read a few more, to reject a gzip decompression bomb early."""
     return next(iter(list(islice(pieces(path), 10))), "")
 
 
 def whole_text(path: Path) -> str:
-    """All the text of a log. Raises EnvironmentProblem beyond `LARGEST_WHOLE`."""
+    """Return the whole text of a log. Raises EnvironmentProblem beyond `MAX_TEXT_SIZE`."""
     found = []
     for piece in pieces(path):
         found.append(piece)
@@ -70,7 +70,7 @@ def whole_text(path: Path) -> str:
 
 
 class LineBuffer:
-    """Cuts pieces of text at line ends, and never keeps more than `LONGEST_LINE` characters."""
+    """Cuts chunks of text at line ends, and never buffers more than `MAX_LINE_LENGTH` characters."""
 
     def __init__(self) -> None:
         self.line = 1
@@ -78,7 +78,7 @@ class LineBuffer:
         self._length = 0
 
     def add(self, piece: str) -> Line:
-        """The lines that this piece completes, as one text, with the number of the first."""
+        """Add a chunk. Return the number of the first line that it completes, and all such lines as one string."""
         first, cut, number, text = piece.find("\n"), piece.rfind("\n") + 1, self.line, ""
         if cut:
             is_long = self._length + first > LONGEST_LINE
@@ -92,7 +92,7 @@ class LineBuffer:
 
 
 def blocks(path: Path) -> Iterator[Line]:
-    """Whole lines of a log in blocks, each block with the number of its first line."""
+    """Yield a log in blocks of whole lines, each with the number of its first line."""
     return cut_into_blocks(pieces(path))
 
 
@@ -105,13 +105,13 @@ def cut_into_blocks(texts: Iterable[str], first_line: int = 1) -> Iterator[Line]
 
 
 def numbered(first: int, block: str) -> Iterator[Line]:
-    """The lines of a block that are not blank, without the colours of a terminal."""
+    """Yield the non-blank lines of a block with their numbers, without ANSI colour codes."""
     for number, line in enumerate(COLOUR.sub("", block).split("\n"), first):
         if (text := line.strip("\ufeff\r\x1a")) and not text.isspace():
             yield number, text
 
 
 def split_prefix(line: str) -> tuple[str | None, str]:
-    """The container or pod that is named before a line (None without one), and the rest of the line."""
+    """Return the container or pod name that prefixes a line (None if there is none), and the rest of the line."""
     found = PREFIX.match(line)
     return (found[1] or found[2], line[found.end() :]) if found else (None, line)

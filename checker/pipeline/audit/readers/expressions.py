@@ -27,7 +27,7 @@ KNOWN: dict[str, tuple[str, str | None]] = {
         TRACE,
     ),
 }
-"""Name on the command line: (expression, delimiter of executions or None), as the ShiViz project publishes them."""
+"""Maps a --parser name to (expression, delimiter between executions or None), as published by ShiViz."""
 GROUPS = {
     "host": "process",
     "to": "destinations",
@@ -36,18 +36,19 @@ GROUPS = {
     "id": "message",
     "topic": "channel",
 }
+"""Maps each named group to the event field that it captures."""
 GROUPS |= {name: name for name in (*GROUPS.values(), "kind", "clock", "time", "partition", "execution")}
 """The field that each named group stands for."""
 
 
 def translated(expression: str) -> str:
-    """A JavaScript expression with named groups as Python writes them. Raises UsageError for one that Python
-    refuses."""
+    """Translate a JavaScript regular expression with named groups into Python's syntax. Raises UsageError if Python
+    rejects it."""
     return compiled(expression).pattern
 
 
 def compiled(expression: str) -> re.Pattern[str]:
-    """The same, compiled; `^` and `$` match at lines, digits and words are ASCII."""
+    """Translate and compile a JavaScript expression. `^` and `$` match at each line; digits and words are ASCII."""
     if len(expression) > LONGEST:
         raise UsageError(f"the expression is longer than {LONGEST:,} characters")
     text = re.sub(r"\(\?<(?=[A-Za-z_])", "(?P<", expression)
@@ -59,7 +60,7 @@ def compiled(expression: str) -> re.Pattern[str]:
 
 
 def checked_parser(expression: str, delimiter: str | None) -> tuple[str, str | None]:
-    """An expression, or the name of a known one, and its delimiter, in Python's syntax. Raises UsageError."""
+    """Return an expression (or a named built-in one) and its delimiter in Python's syntax. Raises UsageError."""
     if expression in KNOWN:
         known = KNOWN[expression]
         expression, delimiter = known[0], delimiter or known[1]

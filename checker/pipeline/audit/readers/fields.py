@@ -1,4 +1,7 @@
-"""Which field of a log means what: decided by the names of the fields and by their values in the first records."""
+"""Infer the meaning of each field of a log from the field names and from their values in the first records.
+
+A *meaning* is one of the audit's standard fields, such as process, kind or message; see `FIELD_NAMES`.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from .clock_texts import parse_clock
 from .words import Words
 
 CONTAINER, STAMP = "(container)", "(time stamp)"
-"""The fields under which readers keep what stands before a line."""
+"""The pseudo-fields in which readers store the container name and the timestamp that prefix a line."""
 _SPELLINGS = {
     "kind": "kind type event op action eventtype eventkind eventname operation verb direction",
     "process": "process proc processid processname node nodeid nodename service servicename svc actor replica host "
@@ -29,7 +32,7 @@ _SPELLINGS = {
     "text": "text msg message description event",
 }
 MEANINGS = {meaning: names.split() for meaning, names in _SPELLINGS.items()}
-"""For each meaning the names that have it, the likeliest first, in lower case and without punctuation."""
+"""The usual field names for each meaning, likeliest first, in lower case and without punctuation."""
 ALWAYS = ("process", "kind", "message", "destinations", "execution", "time", "text")
 """Fields that are read under these names even if the first records lack them."""
 MOST_FIELDS = 500
@@ -40,10 +43,10 @@ Record = dict[str, Any]
 
 @dataclass(frozen=True)
 class Layout:
-    """How the records of one log are read.
+    """The mapping from a log's fields to their meanings.
 
-    `fields` has for each meaning the names of its fields; the first with a value counts. `examples` has a value of each
-    field that was seen. `process` is the process of all events where no field names one.
+    `fields` lists the field names for each meaning; the first that has a value counts. `examples` has one value of each
+    sampled field. `process` is the default for events in which no field names a process.
     """
 
     fields: Mapping[str, Sequence[str]]
@@ -55,16 +58,16 @@ class Layout:
 
     @property
     def names(self) -> list[str]:
-        """The fields that are read."""
+        """The names of all fields to read."""
         return list(dict.fromkeys(name for names in self.fields.values() for name in names))
 
     def seen(self, meaning: str) -> list[str]:
-        """The fields with this meaning that the first records have."""
+        """Return the fields with this meaning that occur in the first records."""
         return [name for name in self.fields.get(meaning, ()) if name in self.examples]
 
     @property
     def missing(self) -> list[str]:
-        """The meanings that are needed to find messages and that no field has."""
+        """The meanings that are needed to find messages but that no field provides."""
         has_process = self.process or self.seen("process") or (self.seen("sender") and self.seen("destinations"))
         needed = ([] if has_process else ["process"]) + ([] if self.seen("clock") else ["kind", "message"])
         return [meaning for meaning in needed if not self.seen(meaning)]
@@ -74,12 +77,12 @@ STANDARD = Layout({meaning: (meaning,) for meaning in (*MEANINGS, "name")})
 
 
 def plain(name: str) -> str:
-    """The name of a field without case, punctuation and a unit: "Message-ID" is "messageid", "Time (s)" is "time"."""
+    """Strip case, punctuation and unit from a field name: "Message-ID" gives "messageid", "Time (s)" gives "time"."""
     return re.sub(r"[\W_]", "", name[:200].lower().split(" (")[0])
 
 
 def as_text(value: Any) -> str:
-    """A value of a record as text; 17.0 is 17."""
+    """Convert a field value to a string; 17.0 becomes "17"."""
     if isinstance(value, str):
         return value
     if type(value) is int or (isinstance(value, float) and value.is_integer()):
@@ -88,7 +91,7 @@ def as_text(value: Any) -> str:
 
 
 def names_in(value: Any) -> list[str] | None:
-    """The processes in a list, or in a text such as "b, c" or "['b', 'c']"; None for a value that is neither."""
+    """Return the process names in a list, or in a string such as "b, c" or "['b', 'c']"; None for other values."""
     if isinstance(value, str):
         return [name for part in re.split(r"[,;|]", value) if (name := part.strip(" \t\xa0[](){}'\""))]
     values = value if isinstance(value, list) else [value]
@@ -96,12 +99,12 @@ def names_in(value: Any) -> list[str] | None:
 
 
 def layout_of(records: Sequence[Record], given: Mapping[str, str], words: Words) -> Layout:
-    """The layout of a log that begins with these records; `given` has the user's field for a meaning ("" for none)."""
+    """Infer a layout from a log's first records. `overrides` maps meanings to the user's field names ("": no field)."""
     return _Sample(records, given, words).layout()
 
 
 class _Sample:
-    """The first records of a log, as the values of each field by row."""
+    """The first records of a log, stored as each field's values by row."""
 
     def __init__(self, records: Sequence[Record], given: Mapping[str, str], words: Words) -> None:
         self.words, self.given = words, given
@@ -147,7 +150,7 @@ class _Sample:
         return [name for name in self.values if name not in used and name.rpartition(".")[0] not in used]
 
     def _named(self, meaning: str) -> list[str]:
-        """The unused fields whose names can have this meaning, the likeliest first."""
+        """Return the unassigned fields whose names suggest this meaning, likeliest first."""
         spellings, ranks = MEANINGS[meaning], {}
         for name in self._free():
             if meaning not in ("clock", "text") and all(isinstance(v, dict) for v in self.values[name].values()):
@@ -158,7 +161,7 @@ class _Sample:
         return sorted(ranks, key=ranks.__getitem__)
 
     def _choose(self, meaning: str, names: Sequence[str]) -> None:
-        """Take the first field, and each further one that only other records have: services differ in their names."""
+        """Assign the first field, and any that occur only in other records (services name them differently)."""
         chosen: list[str] = []
         for name in names:
             if all(self.values[name].keys().isdisjoint(self.values[other]) for other in chosen):
@@ -194,7 +197,7 @@ class _Sample:
         self.kinds = {row: self.words.kind(word) for row, word in self._column("kind").items()}
 
     def _choose_process(self) -> None:
-        """Of `service`, `host` and `pid`, take the one whose values are addressed, or else the first that varies."""
+        """Among `service`, `host`, `pid` etc., prefer a field whose values are destinations, then one that varies."""
         addressed = {name for to in self._named("destinations") for name in self._processes_in(to)}
 
         def rank(name: str) -> tuple[bool, ...]:
@@ -207,7 +210,7 @@ class _Sample:
         return {process for value in values for process in names_in(value) or ()}
 
     def _choose_message(self) -> None:
-        """Of `id`, `msg` and `seq`, take the one whose values occur at both sends and receipts."""
+        """Among fields such as `id`, `msg` and `seq`, prefer the one whose values occur in both sends and receipts."""
 
         def pairs(name: str) -> int:
             return len(self._texts(name, SEND) & self._texts(name, RECEIVE, DELIVER))
@@ -228,7 +231,7 @@ class _Sample:
         self._choose("message", names)
 
     def _is_topic(self, name: str) -> bool:
-        """Whether receipts have this "destination" too, and it names no process."""
+        """Return whether a destination field is really a topic: receipts have it too, and it names no process."""
         named = self._processes_in(name, RECEIVE, DELIVER)
         return (
             name != "destinations"
@@ -237,7 +240,7 @@ class _Sample:
         )
 
     def _doubts(self) -> list[str]:
-        """Sentences on fields that are ignored or absent, and may change the verdict."""
+        """Return warnings about ignored or absent fields that may change the verdict."""
         doubts = [
             f"the first records have no field `{short(name)}` (--field {meaning}={short(name)})"
             for meaning, name in self.given.items()

@@ -1,4 +1,4 @@
-"""JSON over several lines: an array of events, an object that holds such an array, or objects one after the other."""
+"""Read multi-line JSON logs: an array of events, an object that holds such an array, or a sequence of objects."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _COMMENT = re.compile(r"^[ \t]*+(?://|#|```).*+", re.MULTILINE)
 
 
 def is_document(head: str) -> bool:
-    """Whether a text that begins like this is such JSON, rather than one object a line."""
+    """Return whether a log that starts with `head` is multi-line JSON, rather than one object per line."""
     head = _COMMENT.sub("", head)
     first, _, rest = head.strip().partition("\n")
     is_wrapper = first.startswith("{") and (first.rstrip().endswith(("[", "{")) or (not rest and _ARRAY.search(first)))
@@ -27,7 +27,7 @@ def is_document(head: str) -> bool:
 
 
 def values(path: Path) -> Iterator[tuple[int, Any]]:
-    """The outermost values that are no arrays, each with its line. Raises EnvironmentProblem with line and cause."""
+    """Yield the outermost non-array values with their line numbers. Raises EnvironmentProblem with line and cause."""
     text, decoder = _COMMENT.sub("", whole_text(path)), json.JSONDecoder()
     line, counted, place, depth = 1, 0, 0, 0
     while gap := _BETWEEN.match(text, place):
@@ -50,7 +50,7 @@ def values(path: Path) -> Iterator[tuple[int, Any]]:
 
 
 def entries(path: Path) -> list[Entry]:
-    """The records of a file. Where they have no lines of their own, their numbers from 1 stand for lines."""
+    """Return the records of a file. If several share a line, number them from 1 in place of line numbers."""
     found = list(values(path))
     if len(found) == 1 and isinstance(found[0][1], dict):
         lists = {

@@ -1,4 +1,4 @@
-"""Formats with one event a line: JSON, key=value pairs, sentences, CSV. Each reads a line in linear time."""
+"""Parsers for formats with one event per line: JSON, key=value pairs, sentences and CSV. All run in linear time."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ LEAD = re.compile(
     r"|\d{10,19}|\d{1,10}\.\d{1,9})\]?:?\s++|\[?(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR) ?\]?"
     r"(?::(?:root|__main__):|:?\s++|:(?=[\w.-]{1,60}:))|[-\u2013\u2014]\s){0,4}"
 )
-"""The time and the level with which logging libraries begin a line."""
+"""Matches the timestamp and log level that logging libraries put at the start of a line."""
 _PAIR = re.compile(r'(?<!\S)([\w.@-]++)=(?:"((?:[^"\\]|\\.)*+)"|(\[[^\[\]]*+\]|\{[^{}]*+\}|\S*+))')
 _LABELLED = re.compile(r"(?:^|(?<=[,;|] ))([\w.-]++): ++(\[[^\[\]]*+\]|\S++)(?:(?<=[,;])|(?=[,;]| \||$))")
 _REWRITINGS = (
@@ -27,7 +27,7 @@ _REWRITINGS = (
     (re.compile(r"^([\w.-]++):(?=[A-Za-z]++[ (])"), r"\1 "),  # the name of a Python logger
     (re.compile(r"\b(id|msg|message|to|from)="), r"\1 "),
 )
-"""Spellings that are turned into plain sentences."""
+"""(pattern, replacement) rules that turn common log styles into plain sentences."""
 _CALL = re.compile(r"(?<!\S)([A-Za-z]++)\(([\w.#-]++)\)")
 _PASSIVE = re.compile(
     r"(?i:message |msg )?(\S++) (?:was |is )?([A-Za-z]++) (?:by|at) ((?i:process |node )?\w[\w.-]*+)(?!:)"
@@ -45,7 +45,7 @@ LineReader = Callable[[str, Words], Record | Skipped | None]
 
 
 def entries(read: LineReader, lines: Iterable[Line], words: Words) -> Iterator[Entry]:
-    """What each line holds, read behind the name of a container, a time and a level."""
+    """Parse each line with `read`, after removing any container name, timestamp and log level."""
     for number, line in lines:
         before, rest = ({}, line) if line[0] == "{" else split_lead(line)
         found = None if line == TOO_LONG else read(rest, words)
@@ -56,7 +56,7 @@ def entries(read: LineReader, lines: Iterable[Line], words: Words) -> Iterator[E
 
 
 def split_lead(line: str) -> tuple[Record, str]:
-    """The container and the time before a line, as fields, and the rest of the line."""
+    """Return a line's leading container name and timestamp as fields, and the rest of the line."""
     container, rest = split_prefix(line)
     lead = LEAD.match(rest)
     assert lead is not None
@@ -64,7 +64,7 @@ def split_lead(line: str) -> tuple[Record, str]:
 
 
 def json_record(line: str, words: Words) -> Record | Skipped | None:
-    """The JSON object of a line."""
+    """Parse a line as a JSON object or a printed Python dict. Return None if it does not start with a brace."""
     if not line.startswith("{"):
         return None
     if line.startswith("{'") and "\\" not in line:
@@ -78,12 +78,12 @@ def json_record(line: str, words: Words) -> Record | Skipped | None:
 
 
 def _as_json(word: re.Match[str]) -> str:
-    """A text or constant of a dictionary that Python has printed, as JSON spells it."""
+    """Convert a string or constant from a printed Python dict to JSON."""
     return _CONSTANTS.get(word[0], word[0]) if word[1] is None else json.dumps(word[1])
 
 
 def pairs_record(line: str, words: Words) -> Record | None:
-    """The fields of `node=a event=send id=17`, also known as logfmt, or of `node: a, event: send, id: 17`."""
+    """Parse `node=a event=send id=17` (logfmt) or `node: a, event: send, id: 17` into a record."""
     found = {name: quoted or bare.rstrip(",;") for name, quoted, bare in _PAIR.findall(line)}
     if not found and not _LABELLED.sub("", line).strip(",;| "):
         found = {name: value.rstrip(",;") for name, value in _LABELLED.findall(line)}
@@ -91,7 +91,7 @@ def pairs_record(line: str, words: Words) -> Record | None:
 
 
 def sentence_record(line: str, words: Words) -> Record | None:
-    """The fields of "P1 sends m1 to P2, P3" or "[P2] delivered message m1 from P1", also inside a JSON object."""
+    """Parse "P1 sends m1 to P2, P3" or "[P2] delivered message m1 from P1", also if wrapped in a JSON object."""
     if len(line) > LONGEST_SENTENCE:
         return None
     outer = json_record(line, words)
@@ -143,7 +143,7 @@ class Header(NamedTuple):
 
 
 def find_header(lines: Sequence[Line], given: Iterable[str], words: Words) -> Header | None:
-    """The first of the leading rows with the most known names of fields; None if the lines are no table."""
+    """Return the first leading row with the most known field names, or None if the lines are not a table."""
     known = {*(name for names in MEANINGS.values() for name in names), *map(plain, given)} - {""}
     best, most = None, 0
     for number, line in lines[:MOST_TITLES]:
@@ -160,12 +160,12 @@ def find_header(lines: Sequence[Line], given: Iterable[str], words: Words) -> He
 
 
 def _tidied(line: str, separator: str) -> str:
-    """A row without trailing spaces. If spaces separate the cells, any run of white space counts as one."""
+    """Strip trailing spaces from a row. If spaces separate the cells, collapse each run of white space to one."""
     return " ".join(line.split()) if separator == " " else line.rstrip(" ")
 
 
 def csv_entries(header: Header, lines: Iterable[Line], words: Words) -> Iterator[Entry]:
-    """The rows below the header. Titles above it, empty rows and repeated headers are no part of the log."""
+    """Yield the rows below the header, ignoring titles above it, empty rows and repeated headers."""
     taken: list[Line] = []
 
     def texts() -> Iterator[str]:

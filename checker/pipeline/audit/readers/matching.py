@@ -1,7 +1,7 @@
-"""A regular expression run over a log in a child process: one that backtracks for ever is ended, with all it used.
+"""Match a user's regular expression against a log in a child process, so that endless backtracking can be killed.
 
-Run as a module, this file is the child: it reads a request as JSON from standard input (expression, delimiter) and the
-path of the log, and prints one JSON list for each match.
+The child (`child`) reads a JSON request (path, expression, delimiter, lines to skip) from standard input, and prints
+one JSON list per match.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ POLL = 0.02
 
 
 class Match(NamedTuple):
-    """One event with its named groups, or a line that no match touches with its text."""
+    """One result. `found` holds an event's named groups, or the text of a line that no match touches."""
 
     execution: str
     line: int
@@ -34,8 +34,8 @@ class Match(NamedTuple):
 
 
 def matches(path: Path, expression: str, delimiter: str | None, seconds: float, skip: int = 0) -> Iterator[Match]:
-    """The matches behind the first `skip` lines of a log. Raises EnvironmentProblem for a log that cannot be read,
-    UsageError when the expression does not come to its end within `seconds`."""
+    """Yield the matches after the first `skip` lines of a log. Raises EnvironmentProblem if the log is unreadable, and
+    UsageError if matching takes longer than `seconds`."""
     with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
         child = subprocess.Popen(
             [sys.executable, "-P", "-c", f"from {__name__} import child; child()"],
@@ -64,7 +64,7 @@ def matches(path: Path, expression: str, delimiter: str | None, seconds: float, 
 
 
 def child() -> None:
-    """The child process: prints each `Match` as a line of JSON."""
+    """Run the child process: print each `Match` as a line of JSON."""
     request = json.load(sys.stdin)
     limit_memory(MOST_MEMORY)
     try:
@@ -90,7 +90,7 @@ def _print_matches(text: str, expression: str, delimiter: str | None) -> None:
 
 
 def _found(pattern: re.Pattern[str], text: str, begin: int, end: int) -> Iterator[tuple[int, dict[str, str] | str]]:
-    """Matches and untouched lines with their places. A match is placed at its host."""
+    """Yield the matches and the unmatched lines with their offsets. A match has the offset of its `host` group."""
     for match in pattern.finditer(text, begin, end):
         if match.end() > match.start():
             yield from _whole_lines(text, begin, match.start())
@@ -101,7 +101,7 @@ def _found(pattern: re.Pattern[str], text: str, begin: int, end: int) -> Iterato
 
 
 def _whole_lines(text: str, begin: int, end: int) -> Iterator[tuple[int, str]]:
-    """The lines with text that lie wholly between two places."""
+    """Yield the non-blank lines that lie entirely between the offsets `begin` and `end`."""
     for part in text[begin:end].split("\n"):
         stop = begin + len(part)
         if part.strip() and (begin == 0 or text[begin - 1] == "\n") and text[stop : stop + 1] in "\n":
@@ -110,7 +110,7 @@ def _whole_lines(text: str, begin: int, end: int) -> Iterator[tuple[int, str]]:
 
 
 def _executions(text: str, delimiter: str | None) -> list[tuple[str, int, int]]:
-    """The parts of the log, each with its name: what its delimiter calls `trace`, or its number."""
+    """Split the log into (name, begin, end) parts. The name is the delimiter's `trace` group, or the part's number."""
     if delimiter is None:
         return [("", 0, len(text))]
     found: list[Any] = [m for m in re.compile(delimiter, re.MULTILINE | re.ASCII).finditer(text) if m.group()]

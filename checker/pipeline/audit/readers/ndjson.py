@@ -1,6 +1,6 @@
-"""Newline-delimited JSON: one object a line.
+"""Read newline-delimited JSON: one object per line.
 
-Arrow parses whole blocks of lines. A block that it refuses is read line by line, so a broken line costs only itself.
+Arrow parses whole blocks of lines. A block that it rejects is parsed line by line, so only the broken lines are lost.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from .line_formats import entries, json_record
 from .records import normalised, table_of
 
 MOST_BRACKETS = 900
-"""Arrow is not given a line with more opening brackets than this, since its parser recurses."""
+"""The most opening brackets in a line passed to Arrow, whose parser is recursive."""
 
 
 def parse(block: str, first_line: int, layout: Layout, file: int, default: str) -> pa.Table:
-    """The EVENTS of some whole lines, each of which ends with a line feed."""
+    """Parse a block of whole lines, each ending in a line feed, into an `EVENTS` table."""
     fast = _by_arrow(block.encode(), first_line, layout) if block.lstrip()[:1] == "{" else None
     if fast is None:
         return table_of(entries(json_record, numbered(first_line, block), layout.words), layout, file, default)
@@ -30,7 +30,7 @@ def parse(block: str, first_line: int, layout: Layout, file: int, default: str) 
 
 
 def _by_arrow(data: bytes, first_line: int, layout: Layout) -> tuple[pa.Table, Any] | None:
-    """The fields and the number of each line; None where Arrow refuses the block."""
+    """Return a table of the fields and the line number of each row, or None if Arrow rejects the block."""
     if any("." in name or not name.isprintable() for name in layout.names):
         return None
     ends = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
@@ -53,7 +53,7 @@ def _by_arrow(data: bytes, first_line: int, layout: Layout) -> tuple[pa.Table, A
 
 
 def _type(name: str, layout: Layout) -> pa.DataType:
-    """The type that a field has in the first lines: ids may be texts or numbers."""
+    """Return the type that a field has in the first lines; ids may be strings or numbers."""
     example = layout.examples.get(name, {"destinations": [], "time": 0}.get(name))
     if isinstance(example, list):
         return pa.list_(pa.int64() if example and type(example[0]) is int else pa.string())

@@ -1,4 +1,4 @@
-"""Our own traces as logs: a send is a send, what a step delivers is delivered, what it only receives has arrived."""
+"""Read precede's own trace files as logs. A step that receives a message without delivering it counts as an arrival."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from ..tables import DELIVER, EVENTS, KINDS, OTHER, RECEIVE, SEND
 
 
 def is_trace(path: Path) -> bool:
-    """Whether a file begins as traces do."""
+    """Return whether a file starts like a precede trace."""
     with path.open("rb") as file:
         return b'"precede-trace"' in file.read(200)
 
 
 def read(path: Path, file: int, default: str) -> pa.Table:
-    """The EVENTS of a trace, the number of the step in place of a line. Raises EnvironmentProblem."""
+    """Read a trace as an `EVENTS` table, with step numbers in place of line numbers. Raises EnvironmentProblem."""
     trace = read_trace(path)
     name, place = trace.names.message, trace.names.place
     rows: list[dict[str, Any]] = []

@@ -1,4 +1,4 @@
-"""Records of any format as a table of EVENTS. Every line that is no event becomes a row that says why."""
+"""Convert parsed records of any log format into the `EVENTS` table. Lines that are not events get rows too."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ LISTS = pa.list_(pa.string())
 
 
 class Skipped(NamedTuple):
-    """A line that is no event. With a `reason` it looks like one, and the audit cannot be complete without it."""
+    """A line that is not an event. With a `reason`, it looks like one, so the audit is incomplete."""
 
     reason: str | None = None
 
 
 Entry = tuple[int, Record | Skipped]
-"""The number of a line, and what it holds."""
+"""A line number and the result of parsing that line."""
 
 
 def skipped(line: str, words: Words) -> Skipped:
-    """A line that does not have the format of its log; it matters if it speaks of sending or receiving."""
+    """Return the `Skipped` entry for an unparsable line, with a reason if the line mentions sending or receiving."""
     if line == TOO_LONG:
         return Skipped(f"a line of more than {LONGEST_LINE // 2**20} MiB")
     if not line.startswith("#") and words.verb_in(line):
@@ -43,7 +43,7 @@ def skipped(line: str, words: Words) -> Skipped:
 
 
 def flattened(record: Record, depth: int = DEEPEST) -> Record:
-    """The record with the fields of its inner objects too, as "outer.inner"."""
+    """Return the record with the fields of its nested objects added as "outer.inner"."""
     if not depth or dict not in map(type, record.values()):
         return record
     inner = [(name[:200], flattened(value, depth - 1)) for name, value in record.items() if isinstance(value, dict)]
@@ -51,7 +51,7 @@ def flattened(record: Record, depth: int = DEEPEST) -> Record:
 
 
 def table_of(entries: Iterable[Entry], layout: Layout, file: int, default: str) -> pa.Table:
-    """The EVENTS of a log; `default` names the execution of events that name none."""
+    """Convert entries to an `EVENTS` table. `default` is the execution name for events that have none."""
     tables, rest = [EVENTS.empty_table()], iter(entries)
     while batch := list(islice(rest, BATCH)):
         records = [record for _, record in batch if isinstance(record, dict)]
@@ -91,7 +91,7 @@ def _array(values: list[Any], meaning: str) -> pa.Array:
 
 
 def _destinations(value: Any) -> list[str | None] | None:
-    """A list with a null in it stands for an unusable value."""
+    """Return the destination names in a value, None if it is empty, or [None] if it is unusable."""
     if value is None or (isinstance(value, str) and value.strip().lower() in ("", "-", "n/a", "null", "none")):
         return None
     names = names_in(value)
@@ -99,7 +99,7 @@ def _destinations(value: Any) -> list[str | None] | None:
 
 
 def _composed(text: str) -> str:
-    """A text that can be encoded, with one spelling for each accent and space."""
+    """Return an encodable string with a single representation for each accent and space."""
     if text.isascii():
         return text
     text = text.encode(errors="backslashreplace").decode().translate(SPACES)
@@ -107,7 +107,7 @@ def _composed(text: str) -> str:
 
 
 def normalised(table: pa.Table, lines: Any, file: int, default: str, layout: Layout = STANDARD) -> pa.Table:
-    """The EVENTS of a table whose columns are fields of `layout` (any may be missing), with a line for each row."""
+    """Convert a table of the fields of `layout` (any may be missing) to `EVENTS`; `lines` numbers its rows."""
     rows = table.num_rows
     if not rows:
         return EVENTS.empty_table()
@@ -167,7 +167,7 @@ def _valid(column: pa.ChunkedArray) -> Any:
 
 
 def _trimmed(column: pa.ChunkedArray) -> pa.ChunkedArray:
-    """Any column as texts without surrounding spaces; null for an empty one."""
+    """Convert any column to strings without surrounding spaces. Empty strings become null."""
     if pa.types.is_nested(column.type):
         values = [dict(v) if v and pa.types.is_map(column.type) else v for v in column.to_pylist()]
         known = [{k: n for k, n in v.items() if n is not None} if isinstance(v, dict) else v for v in values]
@@ -198,7 +198,7 @@ def _lists(column: pa.ChunkedArray) -> pa.ChunkedArray:
 
 
 def _usable(lists: pa.ChunkedArray) -> tuple[pa.ChunkedArray, Any]:
-    """The lists without those that have a null in them, and for each row whether it had one."""
+    """Replace each list that contains a null by null. Return the column, and a mask of the replaced rows."""
     is_bad, names = np.zeros(len(lists), bool), pc.list_flatten(lists)
     if not names.null_count:
         return lists, is_bad

@@ -1,4 +1,7 @@
-"""Text logs read by a regular expression with named groups, as ShiViz reads them."""
+"""Read text logs with a regular expression that has named groups, as the ShiViz visualiser does.
+
+Expressions are translated from JavaScript's syntax to Python's. Those of ShiViz's public example logs are built in.
+"""
 
 from __future__ import annotations
 
@@ -14,16 +17,16 @@ from .records import Entry, Skipped, skipped
 from .words import Words
 
 Parser = tuple[str, str | None]
-"""The expression of an event, and that of the line between two executions."""
+"""The regular expression for an event, and the one for the line between two executions (or None)."""
 
 
 def has_own_parser(head: str) -> bool:
-    """Whether a log begins with its expression and its delimiter, as ShiViz's file chooser wants it."""
+    """Return whether a log starts with its own expression and delimiter, as ShiViz's file upload expects."""
     return "\n" in head and all(f"(?<{group}>" in head.partition("\n")[0] for group in NEEDED)
 
 
 def own_parser(head: str, path: Path) -> Parser:
-    """The expression and the delimiter in the first two lines. Raises EnvironmentProblem if they cannot be used."""
+    """Return the expression and delimiter from the first two lines. Raises EnvironmentProblem if they are unusable."""
     expression, delimiter = head.split("\n", 2)[:2]
     try:
         return checked_parser(expression, delimiter.strip() or None)
@@ -32,7 +35,7 @@ def own_parser(head: str, path: Path) -> Parser:
 
 
 def entries(path: Path, parser: Parser, seconds: float, skip: int, words: Words, default: str) -> Iterator[Entry]:
-    """The matches in a log behind its first `skip` lines, and the lines that no match touches."""
+    """Yield an entry for each match after the first `skip` lines of a log, and for each unmatched line."""
     has_ids = "(?P<kind>" in parser[0]
     for run, line, found in matches(path, *parser, seconds, skip):
         if isinstance(found, str):
@@ -42,7 +45,7 @@ def entries(path: Path, parser: Parser, seconds: float, skip: int, words: Words,
 
 
 def record_of(groups: Mapping[str, str | None]) -> Record:
-    """The groups of a match as fields; groups without a meaning are added to the text."""
+    """Convert the named groups of a match to a record. Groups that are not standard fields are added to its text."""
     record: Record = {GROUPS[name]: value for name, value in groups.items() if name in GROUPS and value is not None}
     others = [f"{name}={value}" for name, value in groups.items() if name not in GROUPS and value]
     record["text"] = " ".join([record.get("text", "").strip(), *others])

@@ -1,7 +1,7 @@
-"""OpenTelemetry spans, as OTLP JSON or as the console exporter of the Python SDK prints them.
+"""Read OpenTelemetry spans, as OTLP JSON or as printed by the console exporter of the Python SDK.
 
-A producer span is a send. A consumer span delivers the spans that it links to, or else its parent. Spans are put in
-the order of their start times, and the place in that order stands for the line.
+A producer span is a send. A consumer span delivers the spans that it links to, or otherwise its parent. Spans are
+sorted by start time, and their position in that order serves as the line number.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ SIGN = re.compile(r'"(?:resourceSpans|scopeSpans)"\s*+:|"kind":\s*+"SpanKind\.')
 
 
 class Span(NamedTuple):
-    """What the audit needs of a span; `start` is in nanoseconds."""
+    """The parts of a span that the audit needs. `start` is in nanoseconds."""
 
     start: int
     id: str
@@ -34,17 +34,17 @@ class Span(NamedTuple):
 
     @property
     def service(self) -> tuple[str, str]:
-        """The name of its service, and the instance."""
+        """The name and the instance id of the span's service."""
         return str(self.attributes.get("service.name") or ""), str(self.attributes.get("service.instance.id") or "")
 
     @property
     def operation(self) -> str:
-        """What it does with a message: create, publish, receive, process, settle; empty if it does not say."""
+        """The messaging operation (create, publish, receive, process or settle), or an empty string."""
         return str(self.attributes.get("messaging.operation.type") or self.attributes.get("messaging.operation") or "")
 
 
 def entries(path: Path) -> Iterator[Entry]:
-    """The events of the spans in a file. Raises EnvironmentProblem."""
+    """Yield the events that the spans in a file represent. Raises EnvironmentProblem."""
     spans: dict[tuple[str, int], Span] = {}  # an exporter that retries writes a span twice
     for line, value in values(path):
         try:
@@ -75,7 +75,7 @@ def _is_consumer(span: Span) -> bool:
 
 
 def _sources(span: Span, by_id: dict[str, Span]) -> list[str]:
-    """The spans whose messages this span takes."""
+    """Return the ids of the spans whose messages this span receives."""
 
     def is_message(id: str) -> bool:
         return id not in by_id or by_id[id].service != span.service or by_id[id].kind.endswith(("4", "PRODUCER"))

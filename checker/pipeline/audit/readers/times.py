@@ -1,4 +1,4 @@
-"""Times as logs and spreadsheets spell them. A number keeps its unit; dates and times of day become seconds."""
+"""Parse the time formats of logs and spreadsheets. A number keeps its unit; dates and times of day become seconds."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _DATES = ("%Y %m %d", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%B %d %Y", "%a %d %b 
 
 
 def times_of(column: pa.ChunkedArray) -> pa.ChunkedArray:
-    """A column of numbers, timestamps or texts as finite float64 values; null where a value is no time."""
+    """Convert a column of numbers, timestamps or strings to finite float64 values; unparsable values become null."""
     if pa.types.is_string(column.type):
         column = _from_texts(column)
     if pa.types.is_timestamp(column.type):
@@ -41,7 +41,7 @@ def _from_texts(column: pa.ChunkedArray) -> pa.ChunkedArray:
 
 
 def _spread(times: list[float | None]) -> tuple[int, float]:
-    """Ranks the two readings of 01/02/2024: the one that reads more values wins, then the shorter log."""
+    """Rank the two interpretations of 01/02/2024: more parsed values win, then the shorter time span."""
     known = [time for time in times if time is not None]
     return -len(known), max(known, default=0) - min(known, default=0)
 
@@ -70,7 +70,7 @@ def _number(text: str, thousands: str) -> float | None:
 
 
 def _thousands(texts: list[str]) -> str:
-    """The mark between thousands, as 1,234.5 or 1.234.567 shows it; without such a value a comma is a decimal comma."""
+    """Infer the separator from a value such as 1,234.5 or 1.234.567. Without one, a comma is a decimal comma."""
     marks = (found[1] for text in texts if (found := _GROUPED.fullmatch(text[:LONGEST])))
     return next(marks, "")
 

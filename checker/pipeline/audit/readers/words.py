@@ -1,4 +1,4 @@
-"""The words with which logs say that a message is sent, received or delivered."""
+"""Recognise the verbs with which logs say that a message is sent, received or delivered."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _PARTS = re.compile(r"[A-Z]?[a-z]++|[A-Z]++")
 LONGEST_WORD = 60
 MOST_PARTS = 4
 LOOKED_AT = 2000
-"""Characters of a line in which a verb is looked for."""
+"""The number of characters at the start of a line that are searched for a verb."""
 
 
 def _tenses(verbs: str) -> set[str]:
@@ -36,19 +36,19 @@ NEGATIONS = _tenses("not no cannot fail failure error drop retry timeout skip re
 
 @dataclass(frozen=True)
 class Words:
-    """The known words and those of the user; `given` maps a word in lower case to its kind."""
+    """The built-in verbs and the user's. `custom` maps each of the user's words, in lower case, to its event kind."""
 
     given: Mapping[str, int] = field(default_factory=dict)
 
     def kind(self, word: str) -> int | None:
-        """The kind that "PUBLISHED", "msg_recv" or "MessageSent" stands for; None for an unknown word."""
+        """Return the event kind of a word such as "PUBLISHED", "msg_recv" or "MessageSent"; None if it is unknown."""
         word = word.strip()
         if self.given and word.lower() in self.given:
             return self.given[word.lower()]
         return _known(normalize("NFKC", word)) if len(word) <= LONGEST_WORD else None
 
     def verb_in(self, text: str) -> str | None:
-        """The first word of a text that says send, receive or deliver, in lower case."""
+        """Return the first word of `text` that means send, receive or deliver, in lower case; None if there is none."""
         found = (word.lower() for word in _PARTS.findall(text[:LOOKED_AT]))
         return next((word for word in found if self.given.get(word, VERBS.get(word))), None)
 

@@ -1,4 +1,4 @@
-"""The models of a comparison, as the command line names them, and the load and channel that suit them all."""
+"""Load the models to compare from their command-line names, and choose a load and a channel that suit them all."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from ....errors import UsageError
 from ....loading import LoadedModel, load_model
 
 MOST_MODELS = 8
-"""The figure has this many colours."""
+"""The number of colours that the plot has."""
 
 
 def load_candidates(names: Sequence[str]) -> dict[str, LoadedModel]:
-    """The models by their names. Readings and parameters follow a name after plus signs: `sa+K=20+SA-2b`.
+    """Load the models, keyed by name. Readings and parameters follow a name after plus signs: `sa+K=20+SA-2b`.
 
     Raises UsageError or SpecificationError, as `load_model` does.
     """
@@ -34,7 +34,7 @@ def _loaded(name: str) -> LoadedModel:
 
 
 def common_load(models: dict[str, LoadedModel], asked: str | None) -> str:
-    """The load that was asked for; by default unicast, or broadcast if a model needs it. Raises UsageError."""
+    """Return the requested load; by default unicast, or broadcast if a model needs it. Raises UsageError."""
     only = {loaded.model.load: name for name, loaded in models.items() if loaded.model.load in ("unicast", "broadcast")}
     if len(only) > 1:
         raise UsageError(
@@ -47,7 +47,7 @@ def common_load(models: dict[str, LoadedModel], asked: str | None) -> str:
 
 
 def common_channel(models: dict[str, LoadedModel], asked: str | None) -> str:
-    """The channel that was asked for; by default unordered, or fifo if a model needs it. Raises UsageError."""
+    """Return the requested channel; by default unordered, or fifo if a model needs it. Raises UsageError."""
     for name, loaded in models.items():
         if loaded.model.channel == "rendezvous":
             raise UsageError(f"{name} is made for rendezvous, which cannot be simulated with delays")

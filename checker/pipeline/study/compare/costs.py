@@ -1,4 +1,4 @@
-"""What one run costs: bytes, packets, time and memory, defined alike for algorithms of every kind."""
+"""The cost metrics of one simulated run (bytes, packets, latency, memory), defined alike for all algorithms."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from ..outcome import Outcome
 from ..workload import Floats, Schedule, Workload
 
 NUMBER_BYTES = 4
-"""The memory of one number in a state."""
+"""The bytes counted for one number in a state."""
 MOMENTS = 8
-"""How often the memory is measured in a run."""
+"""How many times a run measures memory."""
 SAMPLED = 32
-"""The states of at most this many processes are measured at one moment."""
+"""The most processes whose states one memory sample measures."""
 
 
 class Run(NamedTuple):
-    """A finished run. `transmitted`: when each copy left its sender, -1 if never. `memory`: mean bytes of a process at
-    each moment. `counts`: the numbers of `COUNTS`, None if not counted. `seconds`: of processor time, if measured."""
+    """A finished run. `transmitted`: when each copy left its sender (-1: never). `memory`: mean bytes per process at
+    each sample. `counts`: the `VIOLATION_COUNTS` (None: not counted). `seconds`: CPU time, if measured."""
 
     outcome: Outcome
     transmitted: Floats
@@ -31,23 +31,23 @@ class Run(NamedTuple):
 
 
 def measured_messages(schedule: Schedule, load: Workload) -> range:
-    """The messages after the warm-up, in the order in which the applications ask to send them."""
+    """Return the messages after the warm-up, in the order in which the applications request their sends."""
     first, last = load.processes * load.warmup, load.processes * (load.warmup + load.measured) - 1
     return range(int(schedule.message[first]), int(schedule.message[last]) + 1)
 
 
 def moments(messages: range) -> list[int]:
-    """The messages just before whose sends the memory is measured."""
+    """Return evenly spaced messages; memory is measured just before each is sent."""
     return sorted({messages[(2 * k + 1) * len(messages) // (2 * MOMENTS)] for k in range(MOMENTS)})
 
 
 def sampled(processes: int, m: int) -> list[int]:
-    """The processes, from 0, whose states are measured before the send of message m."""
+    """Return the processes (from 0) whose states are measured before the send of message `m`."""
     return list(map(int, np.random.default_rng(m).permutation(processes)[:SAMPLED]))
 
 
 def costs(schedule: Schedule, messages: range, run: Run) -> dict[str, Any]:
-    """The figures of the measured messages, None where there is none; `formats.STUDY_COMPARISON` describes them."""
+    """Return the metrics of the measured messages, None where undefined. `formats.STUDY_COMPARISON` describes them."""
     middle = messages[len(messages) // 2]
     halves = [_traffic(schedule, half, run) for half in (range(messages.start, middle), range(middle, messages.stop))]
     early, late = halves
@@ -65,7 +65,7 @@ def costs(schedule: Schedule, messages: range, run: Run) -> dict[str, Any]:
 
 
 def _traffic(schedule: Schedule, messages: range, run: Run) -> dict[str, Any]:
-    """Latency is that of these messages. Bytes and packets are those that left in the time in which they were sent."""
+    """Return the latency of `messages`, and the bytes and packets per copy that left while they were being sent."""
     found: dict[str, Any] = dict.fromkeys(("bytes", "packets", "latency", "latency_99"))
     if not messages:
         return found

@@ -1,4 +1,4 @@
-"""The figure of a comparison: bytes, latency and memory side by side, in one row for each delay."""
+"""Plot a comparison: panels for bytes, latency and memory, with one row of panels for each mean delay."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ STYLE: Any = {
 
 
 def figure_of(points: Sequence[Point], caption: Sequence[str]) -> dict[str, bytes]:
-    """The contents of the figure's files, by the endings svg and png.
+    """Render the plot, and return the file contents under the keys "svg" and "png".
 
-    The horizontal axis has the processes, or the delays if only those vary.
+    The horizontal axis shows the number of processes, or the delay if only that varies.
     """
     models = list(dict.fromkeys(point.model for point in points))
     delays = sorted({point.delay for point in points})

@@ -1,4 +1,4 @@
-"""One run of a compiled algorithm, with the figures that its Python model would give."""
+"""Run a compiled algorithm (a kernel) for a comparison, with the measurements that its Python model would give."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ KERNEL_OF = {"rst": "rst", "ks": "ks", "jang": "jang", "gk": "gk", "sa": "sa", "
 LISTS = ("ks", "jang")
 """The kernels whose states vary in size."""
 MOST_MATRICES = 100
-"""With more processes, RST's matrices in transit take gigabytes, and they are not computed. Their size is constant, and
-Jang's algorithm delivers at the same moments, because neither delays a message needlessly."""
+"""The most processes for which RST is simulated. Beyond that, its matrices in transit take gigabytes, so Jang's kernel
+stands in: neither delays a message needlessly, so both deliver at the same times, and RST's size is constant."""
 PAUSE_EVENTS = 2000
 """The kernel returns to Python after this many events, to show progress and to notice Ctrl-C."""
 
 
 def is_compiled(loaded: LoadedModel, channel: str) -> bool:
-    """Whether a kernel does what this model does, with its readings and parameters."""
+    """Return whether a kernel implements this model with its readings and parameters."""
     if not loaded.built_in or loaded.name not in KERNEL_OF:
         return False
     if any(loaded.readings[id] != field.default for id, (field, _) in loaded.model.readings().items()):
@@ -38,7 +38,7 @@ def is_compiled(loaded: LoadedModel, channel: str) -> bool:
 
 
 def kernel_run(loaded: LoadedModel, schedule: Schedule, moments: list[int], on_share: Callable[[float], None]) -> Run:
-    """Run the kernel of a model; the arguments are those of `MeasuredSimulation`."""
+    """Run the kernel of a model. The other arguments are those of `MeasuredSimulation`."""
     name, n, model = KERNEL_OF[loaded.name], schedule.processes, loaded.model
     place_of = np.flatnonzero(schedule.events >= 0)
     message_at = {int(place_of[m]): m for m in moments}
@@ -66,7 +66,7 @@ def kernel_run(loaded: LoadedModel, schedule: Schedule, moments: list[int], on_s
 
 
 def _numbers(lists: Any, p: int, n: int) -> int:
-    """The numbers in the state of KS or Jang at process p: its id, clock and vector, and the entries with their ids."""
+    """Count the numbers in KS's or Jang's state at process `p`: its id, clock, vector, and entries with their ids."""
     turn = lists.turn[p]
     entries = int(lists.size[turn, p])
     return 2 + n + 2 * entries + int.from_bytes(lists.D[turn, p, :entries].tobytes()).bit_count()

@@ -1,4 +1,4 @@
-"""One run of a Python model, with its memory measured on the way."""
+"""Simulate a Python model for a comparison, sampling its memory use during the run."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from ..workload import Schedule
 from .costs import NUMBER_BYTES, Run, sampled
 
 MOST_JUDGED = 100_000
-"""The order of deliveries is judged in runs of up to this many messages; that takes memory quadratic in the number."""
+"""The most messages for which the delivery order is checked; the check needs quadratic memory."""
 
 
 def numbers_in(value: Any) -> int:
-    """How many numbers and other plain values a state holds, at any depth."""
+    """Count the numbers and other scalar values in a state, at any depth."""
     if isinstance(value, int):
         return 1
     if isinstance(value, tuple | frozenset | list | set):
@@ -34,9 +34,9 @@ def numbers_in(value: Any) -> int:
 
 
 class MeasuredSimulation(Simulation):
-    """A simulation that notes when copies leave, and the memory just before the sends of the messages `moments`.
+    """A simulation that records when copies leave, and the memory just before each message in `memory_samples` is sent.
 
-    `on_share` is told now and then which share of the copies is delivered.
+    `on_progress` periodically receives the fraction of copies delivered.
     """
 
     def __init__(
@@ -51,7 +51,7 @@ class MeasuredSimulation(Simulation):
         self.has_estimated = False
 
     def measured(self) -> Run:
-        """Carry the schedule out."""
+        """Run the schedule and return the measurements."""
         outcome, violations = self.run_counting()
         counts = violations._asdict() | ({"causal_order_violations": None} if self.truth == "none" else {})
         return Run(
@@ -65,7 +65,7 @@ class MeasuredSimulation(Simulation):
         )
 
     def advance(self, now: float, p: int) -> None:
-        """Measure the memory if this is one of the moments, and go on."""
+        """Sample the memory if a sampled message is about to be sent, then advance process `p`."""
         if self.moments and self.queued[p - 1][-1:] == self.moments[-1:]:
             begun = time.process_time()
             self.memory.append(self.memory_before(self.moments.pop()))
@@ -74,7 +74,7 @@ class MeasuredSimulation(Simulation):
         super().advance(now, p)
 
     def memory_before(self, m: int) -> float:
-        """Mean bytes of a process: its state, the copies that wait there, and the sends that it may not make yet."""
+        """Return the mean bytes per process before send `m`: state, buffered copies and blocked sends."""
         n, first = self.schedule.processes, self.schedule.first
         state = fmean(numbers_in(self.states[p]) for p in sampled(n, m))
         waiting = sum(int(self.bytes[t.copy]) for transits in self.waiting for t in transits if t.copy >= 0)
@@ -82,7 +82,7 @@ class MeasuredSimulation(Simulation):
         return NUMBER_BYTES * (state + refused / n) + waiting / n
 
     def transmit(self, now: float, packet: Packet | Signal, m: int) -> None:
-        """Note when a copy first leaves. If the model does not tell the packet's bytes, count its numbers."""
+        """Record when a copy first leaves. If the model does not report the packet's size, estimate it."""
         signals = len(self.signals)
         super().transmit(now, packet, m)
         if isinstance(packet, Packet) and len(self.signals) == signals:
@@ -94,9 +94,9 @@ class MeasuredSimulation(Simulation):
             self.signals[-1] = (*self.signals[-1][:3], self.estimated_bytes(packet))
 
     def estimated_bytes(self, packet: Packet | Signal) -> int:
-        """The size of control information, counted as that of a state."""
+        """Estimate the size of a packet's control information by counting its numbers, as for a state."""
         self.has_estimated = True
         return NUMBER_BYTES * numbers_in(packet.control)
 
     def note_false_waits(self, now: float, p: int) -> None:
-        """A comparison does not report false waits."""
+        """Do nothing: a comparison does not report false (needless) waits."""

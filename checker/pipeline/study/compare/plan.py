@@ -1,4 +1,7 @@
-"""The runs of a comparison: every model under every workload. Finished runs of built-in models are kept in a folder."""
+"""Plan and execute the runs of a comparison (every model under every workload), with an estimate of the time left.
+
+Finished runs of built-in models are cached in a folder.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ _drawn = lru_cache(maxsize=1)(draw)
 
 
 class Task(NamedTuple):
-    """One run. `engine` is kernel or model."""
+    """One run of one model. `engine` is "kernel" or "model"."""
 
     name: str
     loaded: LoadedModel
@@ -39,21 +42,21 @@ class Task(NamedTuple):
 
     @property
     def size(self) -> Size:
-        """What the duration of the run depends on."""
+        """The parameters that determine the duration of the run."""
         load = self.load
         return Size(self.name, load.processes, load.delay, load.processes * (load.warmup + load.measured))
 
     @property
     def text(self) -> str:
-        """The run in words."""
+        """A description of the run for messages."""
         return f"{self.name}, {self.load.processes} processes, delay {self.load.delay:g} s, seed {self.load.seed}"
 
 
 def with_length(load: Workload, warmup: int | None, measured: int | None) -> Workload:
-    """The load with these numbers of copies for each process. Raises ConfigurationError.
+    """Return the workload with these numbers of warm-up and measured copies per process. Raises ConfigurationError.
 
-    The default warm-up is 30 copies and those of 15 mean delays. By default, 3,000 copies are measured in all, but at
-    least 20 for each process, and at least those of 5 mean delays.
+    The default warm-up is 30 copies plus those of 15 mean delays. By default, 3,000 copies are measured in total, but
+    at least 20 per process, and at least those of 5 mean delays.
     """
     per_interval = {"unicast": 1, "multicast": load.processes / 2, "broadcast": load.processes - 1}[load.load]
     per_delay = per_interval * load.delay / load.interval
@@ -65,7 +68,7 @@ def with_length(load: Workload, warmup: int | None, measured: int | None) -> Wor
 
 
 def tasks_of(models: dict[str, LoadedModel], loads: Sequence[Workload], seeds: int, engine: str) -> list[Task]:
-    """All runs, seed by seed: a comparison that is stopped early has every point, with fewer seeds."""
+    """List all runs seed by seed, so that an interrupted comparison still has every point, with fewer seeds."""
     return [
         Task(name, loaded, replace(load, seed=seed),
              "kernel" if engine == "auto" and is_compiled(loaded, load.channel) else "model")
@@ -74,9 +77,9 @@ def tasks_of(models: dict[str, LoadedModel], loads: Sequence[Workload], seeds: i
 
 
 def rows_of(tasks: Sequence[Task], folder: Path, on_text: Callable[[str], None]) -> Iterator[Row]:
-    """The row of each task: first those kept in `folder`, then the others as they finish. Raises ModelError.
+    """Yield a result row per task: first those cached in `folder`, then the others as they finish. Raises ModelError.
 
-    A user's model is always run again, because it may depend on files whose changes we cannot see.
+    A user's model always runs again, because it may depend on files whose changes cannot be detected.
     """
     for task in {task.name: task for task in tasks}.values():
         require_pure(task.loaded, task.load)
@@ -98,7 +101,7 @@ def rows_of(tasks: Sequence[Task], folder: Path, on_text: Callable[[str], None])
 
 
 def measure(task: Task, on_share: Callable[[float], None] = lambda share: None) -> dict[str, Any]:
-    """The figures of one run. Raises ModelError if the model fails."""
+    """Execute one run and return its metrics. Raises ModelError if the model fails."""
     schedule = _drawn(task.load)
     messages = measured_messages(schedule, task.load)
     try:
@@ -130,7 +133,7 @@ def _file_of(task: Task, folder: Path) -> Path:
 
 
 def _kept(file: Path) -> dict[str, Any] | None:
-    """The figures in a file; None if it is missing or damaged."""
+    """Return the metrics in a cache file, or None if it is missing or damaged."""
     try:
         stored = json.loads(read_bytes(file, "run", LARGEST_FILE))
         figures = dict(stored["figures"])

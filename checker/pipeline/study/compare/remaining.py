@@ -11,7 +11,7 @@ from ....progress import REFRESH_SECONDS
 
 
 class Size(NamedTuple):
-    """What the duration of a run depends on."""
+    """The parameters that determine the duration of a run."""
 
     model: str
     processes: int
@@ -20,20 +20,20 @@ class Size(NamedTuple):
 
 
 def expected_seconds(size: Size, known: dict[Size, float]) -> float:
-    """The duration of the most similar known run, scaled as if a copy took time in proportion to the processes."""
+    """Scale the duration of the most similar finished run, assuming time proportional to copies times processes."""
     like = min(known, key=lambda k: (k.model != size.model, abs(k.processes - size.processes), k.delay != size.delay))
     return known[like] * size.copies * size.processes / (like.copies * like.processes)
 
 
 def duration_text(seconds: float) -> str:
-    """A rough duration."""
+    """Format a duration roughly, in seconds, minutes or hours."""
     if seconds < 90:
         return f"{max(1, round(seconds))} s"
     return f"{seconds / 60:.0f} min" if seconds < 5400 else f"{seconds / 3600:.1f} h"
 
 
 class Remaining:
-    """Tells `on_text` which of the runs `sizes` is under way, and how long all of them will still take."""
+    """Reports to `on_text` which of the runs `sizes` is in progress, and the estimated time left for all of them."""
 
     def __init__(
         self, sizes: Sequence[Size], on_text: Callable[[str], None], clock: Callable[[], float] = time.monotonic
@@ -44,17 +44,17 @@ class Remaining:
         self.told = -REFRESH_SECONDS
 
     def begin(self, count: str, what: str) -> None:
-        """The next run begins."""
+        """Record the start of the next run."""
         self.count, self.what, self.size, self.begun = count, what, next(self.sizes), self.clock()
         self.later[self.size] -= 1
         self.tell(0.0)
 
     def finish(self) -> None:
-        """The run is over."""
+        """Record the duration of the run that has just ended."""
         self.known[self.size] = self.clock() - self.begun
 
     def tell(self, share: float) -> None:
-        """This share of the current run is done."""
+        """Report that the fraction `share` of the current run is done, at most once per refresh interval."""
         now = self.clock()
         if now - self.told < REFRESH_SECONDS:
             return

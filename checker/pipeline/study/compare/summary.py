@@ -1,4 +1,4 @@
-"""The means of a comparison over its seeds: as a table, as CSV, and what the reader must know about them."""
+"""Summarise a comparison: the means over its seeds as a table and as CSV, with a caption and warnings."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ COLUMNS = {
     "memory": ("memory, bytes", 1),
     "processor_seconds": ("processor, us", 1e6),
 }
-"""The heading of each figure, and the factor that converts it to the unit of the heading."""
+"""The heading of each metric, and the factor that converts it to the unit of the heading."""
 MAIN = ("bytes", "packets", "latency", "memory")
 GROWING = 1.1
-"""A point has not settled if, with every seed, bytes or latency grew by this factor during the measurement."""
+"""A point is not in a steady state if, with every seed, bytes or latency grew by this factor while measured."""
 WRONG = dict(zip(COUNTS, ("delivered too early", "delivered again", "never delivered"), strict=True))
 
 
 class Point(NamedTuple):
-    """One model under one load: its runs, and the mean of each figure that all of them measured."""
+    """One model under one workload: its runs (one per seed), and the mean of each metric that all runs measured."""
 
     model: str
     processes: int
@@ -39,22 +39,22 @@ class Point(NamedTuple):
 
     @property
     def is_growing(self) -> bool:
-        """Whether the figures would be larger in a longer run."""
+        """Whether the metrics were still rising, so that a longer run would give larger values."""
         return all((run["growth"] or 0) > GROWING for run in self.runs)
 
     @property
     def is_wrong(self) -> bool:
-        """Whether the model made a mistake in one of the runs."""
+        """Whether any run delivered a copy too early, twice or never."""
         return any(mistakes(self.runs, name) for name in COUNTS)
 
 
 def mistakes(runs: Sequence[Row], name: str) -> int:
-    """The sum of one of `COUNTS`. A run that was cut off might still have delivered its copies."""
+    """Sum one of `VIOLATION_COUNTS` over the runs. Undelivered copies of a run that was cut off do not count."""
     return sum(run[name] or 0 for run in runs if not (name == "never_delivered" and run["cut_off"]))
 
 
 def points_of(rows: Sequence[Row], models: Sequence[str], header: int) -> list[Point]:
-    """The points by delay, processes and model, in the units of `COLUMNS`. Each packet costs `header` more bytes."""
+    """Group the rows by delay, processes and model, in the units of `COLUMNS`. Add `header` bytes to each packet."""
     grouped: dict[tuple[float, int, int], list[Row]] = {}
     for row in rows:
         size = None if row["bytes"] is None else row["bytes"] + header * row["packets"]
@@ -70,7 +70,7 @@ def points_of(rows: Sequence[Row], models: Sequence[str], header: int) -> list[P
 
 
 def caption(load: Workload, seeds: int, header: int) -> list[str]:
-    """What was simulated and what the figures mean, one sentence for each line."""
+    """Return lines that describe the simulated workload and explain the metrics."""
     share = "" if load.dependence is None else f"; a share of {load.dependence:g} depends on the event before"
     headers = f"{header} bytes of header for each packet" if header else "no headers (--header)"
     means = f"Means of {seeds} seeds ± half the 95 % confidence interval" if seeds > 1 else "One seed, so no intervals"
@@ -84,7 +84,7 @@ def caption(load: Workload, seeds: int, header: int) -> list[str]:
 
 
 def table(points: Sequence[Point], columns: Sequence[str]) -> list[list[str]]:
-    """The cells of the table; the first row has the headings."""
+    """Return the cells of the summary table. The first row holds the headings."""
     cells = [["delay, s", "n", "model", *(COLUMNS[name][0] for name in columns), ""]]
     for point in points:
         values = [value_text(point.means[name]) if name in point.means else "not measured" for name in columns]
@@ -95,7 +95,7 @@ def table(points: Sequence[Point], columns: Sequence[str]) -> list[list[str]]:
 
 
 def remarks(points: Sequence[Point]) -> list[str]:
-    """The mistakes of the models, and why figures are missing or provisional."""
+    """Return lines on the models' violations, and on why any metrics are missing or provisional."""
     said = []
     for model in dict.fromkeys(point.model for point in points):
         runs = [run for point in points if point.model == model for run in point.runs]
@@ -117,7 +117,7 @@ def remarks(points: Sequence[Point]) -> list[str]:
 
 
 def as_csv(points: Sequence[Point]) -> str:
-    """A row for each figure of each point. `low` and `high` bound the interval, and are empty with one seed."""
+    """Return CSV with one row per metric and point. `low` and `high` bound the interval (empty for one seed)."""
     text = io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
     writer.writerow(["delay", "processes", "model", "figure", "mean", "low", "high", "seeds", "growing", "violated"])
