@@ -1,4 +1,4 @@
-"""The checker explores, judges, compares, measures and draws. README.md beside this file lists its rooms."""
+"""The model checker, the prover and their tools. README.md beside this file lists the packages."""
 
 import sys
 

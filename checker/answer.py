@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Answer:
-    """What an exploration says about a question."""
+    """A problem with its result and counterexample, as `precede check` prints it and `precede.check` returns it."""
 
     question: Question
     result: Result
@@ -45,7 +45,7 @@ class Answer:
 
     @cached_property
     def trace(self) -> Trace | None:
-        """The shortest counterexample, executed and recorded; None without one."""
+        """The shortest counterexample as a recorded trace; None if there is none."""
         worst = first_violation(self.result)
         if worst is None or worst.witness is None:
             return None
@@ -72,6 +72,6 @@ class Answer:
 
 
 def answer(question: Question, on_progress: Callable[[Progress], None] | None = None) -> Answer:
-    """Explore a question. Raises the errors of `exploration.examine`."""
+    """Run `model_check`, then look for blocked senders. Raises the errors of `model_check`."""
     result = add_sending(question, examine(question, on_progress), on_progress)
     return Answer(question, replace(result, notes=(*result.notes, *question.notes)))

@@ -1,4 +1,4 @@
-"""The system around a model: how many processes and sends, who may be addressed, what the channels promise."""
+"""The bounds of a model-checking run: processes, sends, destination sets, channel guarantees and faults."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ MOST_FAULTS = 100
 
 @dataclass(frozen=True)
 class Bounds:
-    """The bounds of one exploration (checker/README.md). Fewer sends than `sends` are allowed.
+    """The bounds of one exploration (checker/README.md). A run may have fewer sends than `sends`.
 
-    `sends_per_process` is at most `sends`; `None` means no bound of its own. With destination sets `groups` a message
-    goes to the other members of one of the `groups` of its sender. The faults are how many packets may be duplicated or
-    lost, and how often a process may crash or come back.
+    `sends_per_process` is at most `sends`; None means no separate bound. With `dests="groups"` a message goes to the
+    other members of one of its sender's `groups`. The last four fields bound the faults: how many packets may be
+    duplicated or lost, and how often processes may crash or restart.
     """
 
     processes: int = 3
@@ -78,7 +78,7 @@ class Bounds:
 
     @property
     def faults(self) -> tuple[int, int, int, int]:
-        """The most duplicates, losses, crashes and restarts."""
+        """The maximum numbers of duplicates, losses, crashes and restarts."""
         return self.duplicates, self.losses, self.crashes, self.restarts
 
     @property
@@ -87,9 +87,9 @@ class Bounds:
         return min(self.sends, self.sends_per_process or self.sends)
 
     def destination_sets(self, sender: int) -> tuple[frozenset[int], ...]:
-        """The destination sets `sender` may choose from, smaller ones first, then in lexicographic order.
+        """Return the destination sets that `sender` may choose, by size and then in lexicographic order.
 
-        Raises ConfigurationError where there are too many to be tried.
+        Raises ConfigurationError if there are too many to enumerate.
         """
         others = [p for p in range(1, self.processes + 1) if p != sender or self.self_addressed != "forbidden"]
         if self.dests == "broadcast":
@@ -107,5 +107,5 @@ class Bounds:
         return tuple(frozenset(c) for size in sizes for c in combinations(others, size))
 
     def as_json(self) -> dict[str, Any]:
-        """The bounds as they appear in results and traces."""
+        """Return the bounds in the JSON form of results and traces."""
         return asdict(self) | {"groups": [sorted(group) for group in self.groups]}

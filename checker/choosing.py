@@ -1,4 +1,4 @@
-"""`examine` with the arguments that it had in precede 0.1, for notebooks of that time."""
+"""Deprecated: `examine` with its signature from precede 0.1, so that old notebooks keep working."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ warnings.warn(f"{__name__} has moved to {exploration.__name__}", DeprecationWarn
 
 
 def examine(calls: ModelCalls, bounds: Bounds, properties: tuple[str | UserProperty, ...], **options: Any) -> Result:
-    """Put the arguments together as a `Question`, and explore it."""
+    """Build a `Problem` from the arguments and model-check it."""
     scenario, limits, on_progress = (options.pop(name, None) for name in ("scenario", "limits", "on_progress"))
     search = Search(order=options.pop("search", "bfs"), **options)
     return exploration.examine(Question(calls, bounds, properties, scenario, search, limits), on_progress)

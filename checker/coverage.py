@@ -1,8 +1,7 @@
-"""Prevents the verdict "holds" when a search had nothing to judge.
+"""Prevents vacuous "holds" verdicts.
 
-A search that meets no violation shows something only where there was something to judge: "every message is delivered
-in causal order" says nothing about runs in which no message is delivered. Every engine puts its verdicts through
-`settled`, so that this is decided in one place.
+"Every message is delivered in causal order" is vacuously true if no run delivers a message. Every engine passes its
+verdicts through `downgrade_vacuous`, so that this is decided in one place.
 """
 
 from __future__ import annotations
@@ -31,10 +30,10 @@ NEEDS = {
     "Agreement": "deliveries",
     "SendProgress": "sends",
 }
-"""The kind of event that must occur in some run before a built-in property can be said to hold."""
+"""For each built-in property, the kind of event that some run must contain before it can be said to hold."""
 
 NEEDS_OF_KIND = {"state": "steps", "packet": "sends", "step": "steps", "global": "steps"}
-"""The same for a property of the user's own, by its kind."""
+"""The same for user-defined properties, by `UserProperty.kind`."""
 
 
 def settled(
@@ -43,9 +42,9 @@ def settled(
     judged: Judged,
     model: Model,
 ) -> tuple[PropertyResult, ...]:
-    """The verdicts of a search, with a vacuous `holds` changed to `incomplete` and the reason in its note.
+    """Return the verdicts with each vacuous `holds` changed to `incomplete`, and the reason in its note.
 
-    `properties` are those judged, in the order of `results`; `judged` counts what happened in the runs explored.
+    `properties` are the checked properties, in the order of `results`; `counts` counts the events explored.
     """
     return tuple(_settled(result, item, judged, model) for result, item in zip(results, properties, strict=True))
 
@@ -60,7 +59,7 @@ def _settled(result: PropertyResult, item: str | UserProperty, judged: Judged, m
 
 
 def why_nothing(judged: Judged, model: Model) -> str:
-    """Why there was nothing to judge: which of the model's functions never gave a step."""
+    """Explain why there was nothing to check, naming the model's method that never returned a step."""
     if judged.sends:
         return f"no message was ever delivered{_blame(model, 'receive') if model.direct else ''}"
     return f"no message was ever sent{_blame(model, 'send')}"
@@ -74,7 +73,7 @@ def _blame(model: Model, method: str) -> str:
 
 
 def _returns_nothing(model: Model, method: str) -> bool:
-    """Whether a method can only return None; False if its source is unavailable."""
+    """Return whether a method can only return None; False if its source is unavailable."""
     try:
         tree = ast.parse(textwrap.dedent(inspect.getsource(getattr(type(model), method))))
     except (OSError, TypeError, SyntaxError, ValueError):

@@ -1,4 +1,4 @@
-"""The demonstration: three algorithms explored, a broken one caught and drawn, one compared with TLC."""
+"""`precede demo`: check three algorithms, draw a counterexample to a broken one, and cross-check with TLC."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ COMPARED_MODEL = "ks"
 COMPARED = Bounds(processes=3, sends=3)
 WORKERS = 2
 STATES_ON_PAGE = 1500
-"""States that the page can branch into. A full page would take as long as the rest of the demo."""
+"""The number of states precomputed for the HTML viewer. All of them would double the time of the demo."""
 TRACE_FILE = "precede-demo.json"
 DRAWING_FILE = "precede-demo.svg"
 PAGE_FILE = "precede-demo.html"
@@ -93,14 +93,14 @@ def demonstrate(folder: Path, say: Say, progress: ProgressLine) -> tuple[int, di
 
 
 def explored(model: str, bounds: Bounds, progress: ProgressLine, readings: tuple[str, ...] = ()) -> Answer:
-    """Explore all global states of a built-in model, and judge what its paper claims."""
+    """Search all global states of a built-in model and check the properties that its paper claims."""
     found = answer(replace(ask(model, bounds.processes, bounds.sends, readings=readings), search=BY_STATES), progress)
     raise_if_interrupted(found.result.stopped)
     return found
 
 
 def caught(folder: Path, progress: ProgressLine) -> tuple[Result, str]:
-    """Explore the broken reading, and write its counterexample as trace, drawing and page. Returns its text too."""
+    """Check the broken reading and write its counterexample to files. Return the result and the run as text."""
     found = explored(BROKEN_MODEL, EXPLORED, progress, (BROKEN_READING,))
     if found.trace is None:
         return found.result, "No violation was found, although one was expected."
@@ -112,7 +112,7 @@ def caught(folder: Path, progress: ProgressLine) -> tuple[Result, str]:
 
 
 def compared(progress: ProgressLine) -> tuple[Result, Any]:
-    """One model explored here and by TLC. Raises EnvironmentProblem without Java or TLC."""
+    """Return our result and TLC's for one model. Raises EnvironmentProblem without Java or TLC."""
     found = explored(COMPARED_MODEL, COMPARED, progress)
     calls, properties, ours = found.question.calls, found.question.properties, found.result
     theirs = run_tlc(COMPARED_MODEL, calls.loaded.readings, COMPARED, properties, workers=WORKERS, on_progress=progress)

@@ -1,4 +1,4 @@
-"""Every failure that a user can meet, with its exit code (checker/README.md). Turned into text once, in `cli`."""
+"""Exit codes and the errors that a user can meet (checker/README.md). Only `cli` turns errors into text."""
 
 from __future__ import annotations
 
@@ -18,22 +18,22 @@ class PrecedeError(Exception):
 
 
 class Stop(BaseException):
-    """A request to end: Ctrl-C, a signal or a time limit. It may arrive in the middle of a user's code, and is never
-    reported as a fault of that code."""
+    """A request to stop: Ctrl-C, a signal or a time limit. It may be raised in the middle of user code, and is never
+    reported as an error of that code."""
 
 
 class Interrupted(Stop, KeyboardInterrupt):
-    """Ctrl-C or a signal, at the command line."""
+    """Ctrl-C or a termination signal, received by the command line."""
 
 
 class UsageError(PrecedeError):
-    """The command was given something that does not exist or does not fit together."""
+    """An argument names something that does not exist, or arguments conflict."""
 
     exit_code = USAGE
 
 
 class UnknownReading(UsageError):
-    """A reading that no model has, by its id such as KS-1; it may still be a question that the papers leave open."""
+    """No model implements the reading `id`, such as KS-1. The id may still name an ambiguity of a paper."""
 
     def __init__(self, text: str, id: str) -> None:
         super().__init__(text)
@@ -51,7 +51,7 @@ class ImpureModel(ModelError):
 
 
 class PropertyError(PrecedeError):
-    """A property raised, or returned something that is not a truth value, while it was evaluated."""
+    """A property raised, or returned something other than a Boolean, while it was evaluated."""
 
     exit_code = 76
 
@@ -63,12 +63,12 @@ class SpecificationError(PrecedeError):
 
 
 class ConfigurationError(PrecedeError):
-    """Bounds, scenarios or configurations that describe nothing that could run."""
+    """The bounds, the scenario or the configuration allow no run."""
 
     exit_code = 151
 
 
 class EnvironmentProblem(PrecedeError):
-    """The surroundings: no Java, no jar, a full disk, a foreign or corrupt file."""
+    """A failure of the environment: no Java, no jar, a full disk, a corrupt file or one of another format."""
 
     exit_code = 153

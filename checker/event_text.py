@@ -1,4 +1,4 @@
-"""Events in words, alike in reasons, traces, texts and diagrams."""
+"""Formats events, messages and processes, in the same way for errors, traces and diagrams."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from .result import Event, FaultEvent, InternalEvent, ReceiveEvent, SendEvent
 
 
 def name(message: MessageId) -> str:
-    """A message as text: "1.2" is the second message of process 1."""
+    """Format a message id: "1.2" is the second message of process 1."""
     return f"{message[0]}.{message[1]}"
 
 
 def name_or_signal(message: MessageId | None) -> str:
-    """A message as text, or "signal"."""
+    """Format a message id; return "signal" for None."""
     return "signal" if message is None else name(message)
 
 
 @dataclass(frozen=True)
 class Names:
-    """The names that a log or a scenario gives to processes and messages. Whatever has no name is shown by its number.
+    """The names that a log or a scenario gives to processes and messages. Unnamed ones are shown by number.
 
     `processes` is empty, or has a name for every process, process 1 first.
     """
@@ -36,19 +36,19 @@ class Names:
         return bool(self.processes or self.messages)
 
     def process(self, number: int) -> str:
-        """A process as the subject of a sentence: "billing", or "process 2"."""
+        """Name a process as the subject of a sentence: "billing", or "process 2"."""
         return self.processes[number - 1] if self.processes else f"process {number}"
 
     def place(self, number: int) -> str:
-        """A process after "at", "to" or "from": "billing", or "2"."""
+        """Name a process after "at", "to" or "from": "billing", or "2"."""
         return self.processes[number - 1] if self.processes else str(number)
 
     def message(self, message: MessageId | None) -> str:
-        """A message: "order 17", or "1.2"; "signal" for None."""
+        """Name a message: "order 17", or "1.2"; "signal" for None."""
         return "signal" if message is None else self.messages.get(message, name(message))
 
     def reworded(self, text: str) -> str:
-        """A sentence of the checker, with the names of messages in place of numbers such as "1.2"."""
+        """Replace message ids such as "1.2" in `text` by the names of the messages."""
         named = {name(message): own for message, own in self.messages.items()}
         return re.sub(r"(?<![\w.])\d+\.\d+(?!\w|\.\d)", lambda found: named.get(found[0], found[0]), text)
 
@@ -57,7 +57,7 @@ NUMBERS = Names()
 
 
 def kind_of(event: Event) -> str:
-    """send | receive | internal | joint | duplicate | lose | crash | restart."""
+    """Return "send", "receive", "internal", "joint", "duplicate", "lose", "crash" or "restart"."""
     if isinstance(event, FaultEvent):
         return event.kind
     if isinstance(event, SendEvent):
@@ -68,7 +68,7 @@ def kind_of(event: Event) -> str:
 
 
 def describe(event: Event, message: Message | None = None, called: str = "", names: Names = NUMBERS) -> str:
-    """What happens: "send 1.1 to 2,3", "receive 1.1 at 3", "receive signal from 2 at 3", "process 2: pass the token".
+    """Describe an event: "send 1.1 to 2,3", "receive signal from 2 at 3", "process 2: pass the token".
 
     `message` is the message sent, or carried by the packet; `called` the model's name for an internal or joint step.
     """
@@ -88,7 +88,7 @@ def describe(event: Event, message: Message | None = None, called: str = "", nam
 
 
 def _packet(message: MessageId | None, sender: int | None, names: Names) -> str:
-    """A packet, with its transmitter where the message does not tell it."""
+    """Name a packet, adding the transmitting process unless the message id implies it."""
     from_whom = "" if sender is None or (message and message[0] == sender) else f" from {names.place(sender)}"
     return names.message(message) + from_whom
 

@@ -1,4 +1,9 @@
-"""The one function that explores a question: by histories where they apply, by global states elsewhere."""
+"""Model-checks a problem: chooses the engine, runs it, and validates its result.
+
+There are two engines. The *state engine* enumerates global states. *Histories* computes the reachable local states of
+each process (thread-modular reachability using causal pasts); it is often faster, but does not always apply. This
+module also checks the preconditions of symmetry reduction, and confirms the counterexamples of external programs.
+"""
 
 from __future__ import annotations
 
@@ -31,15 +36,15 @@ CALLED_IN_NO_RUN = (
 )
 NOT_SYMMETRIC = "symmetry could not be verified for every call, so all states were searched"
 FIRST_STATES = 200_000
-"""The global states of a program or a scenario that are searched before an engine is chosen."""
+"""For a program or a scenario: the number of global states to search before choosing an engine."""
 FEW_STATES = 500_000
-"""A question that is expected to have fewer global states takes a few seconds, and stays with the state engine."""
+"""A problem with fewer estimated global states takes a few seconds, and stays with the state engine."""
 SHORT_RUNS = 50_000
-"""In a larger question, so many global states are searched for short counterexamples before an engine is chosen."""
+"""For a larger problem: the number of global states to search for short counterexamples before choosing an engine."""
 TRIAL_STATES = 5_000
-"""The engines are compared at the first number of sends that gives so many global states."""
+"""The engines are compared at the smallest number of sends that yields this many global states."""
 SHORTEST_WITHIN = 5_000_000
-"""After that choice, so many global states are searched for a counterexample shorter than that of histories."""
+"""After that choice: the number of global states to search for a shorter counterexample than histories found."""
 MANY_RUNS = (
     "faults, acknowledgements and relays multiply a program's runs, so this may take long and need much memory; fewer "
     "--sends or --merge-states make it faster"
@@ -47,10 +52,10 @@ MANY_RUNS = (
 
 
 def examine(question: Question, on_progress: Callable[[Progress], None] | None = None) -> Result:
-    """Judge the properties of a question with the engine that it names, or with the one that fits.
+    """Check the properties of a problem with the requested engine, or with the most suitable one.
 
-    histories/README.md, "When this engine is used", says how the engine `auto` chooses.
-    Raises UsageError where the named engine does not apply, and ModelError where the model breaks its contract.
+    histories/README.md, "When this engine is used", explains how `auto` chooses. Raises UsageError if the requested
+    engine does not apply, and ModelError if the model breaks its contract.
     """
     program = question.calls.program
     if program is None:
@@ -106,7 +111,7 @@ def _searched(question: Question, on_progress: Callable[[Progress], None] | None
 
 
 class _Engines:
-    """Runs several searches, one after another, within the limits of one question."""
+    """Runs several searches, one after another, within the time and state limits of one problem."""
 
     def __init__(self, limits: Limits, on_progress: Callable[[Progress], None] | None) -> None:
         self.limits = limits
@@ -115,7 +120,7 @@ class _Engines:
         self.interrupted: str | None = None
 
     def states(self, question: Question, most: int | None = None) -> Result:
-        """Search global states; with `most`, only about so many."""
+        """Run the state engine, on about `max_states` global states at most if that is given."""
         search = question.search
         result = explore(
             question.calls, question.bounds, question.properties, search=search.order,
@@ -134,9 +139,9 @@ class _Engines:
         return self.in_all(replace(full, notes=(*full.notes, NOT_SYMMETRIC)))
 
     def _is_symmetric(self, question: Question) -> bool:
-        """Return whether pasts identify states, and every call within the bound agrees with its renamings.
+        """Return whether causal pasts identify states, and every model call within the bound commutes with renaming.
 
-        The closure of histories contains all these calls, and is far smaller than the set of global states.
+        The histories engine makes all these calls, and its state space is far smaller than the global one.
         """
         with suppress(UsageError, ModelError), question.calls.marks_apart():
             closure = explore_histories(
@@ -148,7 +153,7 @@ class _Engines:
         return False
 
     def histories(self, question: Question, shorter_within: int, most: int | None = None) -> Result:
-        """Compute the closure; with `most`, only about so many local states."""
+        """Run the histories engine, on about `max_states` local states at most if that is given."""
         started = time.monotonic()
         try:
             result = explore_histories(
@@ -162,7 +167,7 @@ class _Engines:
         return self._counted(result)
 
     def in_all(self, result: Result) -> Result:
-        """The result with the time of all searches, and with the interrupt that has stopped any of them."""
+        """Return the result with the total time of all searches, and with the interrupt that stopped any of them."""
         return replace(result, seconds=self.seconds, stopped=result.stopped and (self.interrupted or result.stopped))
 
     def _counted(self, result: Result) -> Result:
@@ -178,7 +183,7 @@ class _Engines:
 
 
 def _allows_histories(question: Question) -> bool:
-    """Whether histories apply, and no option or property asks for global states."""
+    """Return whether histories apply, and no option or property requires global states."""
     search, limits = question.search, question.limits or Limits()
     if search.order != "bfs" or search.keep != "rows" or limits.states is not None:
         return False
@@ -187,7 +192,7 @@ def _allows_histories(question: Question) -> bool:
 
 
 def _is_plain(question: Question) -> bool:
-    """Whether this is a direct model of causal order, on unordered channels, without faults or scenario."""
+    """Return whether the model is direct and causal, on unordered channels, without faults or scenario."""
     calls = question.calls
     is_direct = calls.model.direct or (calls.program is not None and not calls.program.answers.has_own_packets)
     is_free = calls.channel_rule == "unordered" and not any(question.bounds.faults) and question.scenario is None
@@ -195,14 +200,14 @@ def _is_plain(question: Question) -> bool:
 
 
 def _states_then_faster(question: Question, engines: _Engines) -> Result:
-    """Search the first global states. If there are many more, leave the undecided properties to the faster engine."""
+    """Search the first global states. If many more remain, give the undecided properties to the faster engine."""
     if question.scenario is None and _has_few_states(question, engines):
         return engines.states(question)
     most = FIRST_STATES if question.scenario else SHORT_RUNS
     first = engines.states(question, most)
     if first.stop_reason is not StopReason.STATE_LIMIT:
         return first
-    # Minimality is judged again, since its result also counts all states and packets that violate it
+    # Minimality is checked again, since its result also counts all states and packets that violate it
     found = {p.name for p in first.properties if p.verdict == "violated" and p.name != "Minimality"}
     rest = replace(question, properties=tuple(p for p in question.properties if name_of(p) not in found))
     if not needs_transmissions(rest.calls, rest.bounds) or _histories_win(rest, engines):
@@ -217,19 +222,19 @@ def _with_sends(question: Question, sends: int) -> Question:
 
 
 def _has_few_states(question: Question, engines: _Engines) -> bool:
-    """Whether there are fewer than FEW_STATES if each further send multiplies the global states as the second does."""
+    """Return whether the state count, extrapolated from one and two sends, is below `SMALL_PROBLEM_STATES`."""
     if question.bounds.sends <= 2:
         return True
     counting = replace(question, properties=())
     try:
         one, two = (engines.states(_with_sends(counting, sends), SHORT_RUNS).distinct_states or 1 for sends in (1, 2))
-    except ModelError:  # the state engine reports it, unless it has its counterexamples before
+    except ModelError:  # the state engine reports it, unless it finds its counterexamples first
         return True
     return log(two) + log(two / one) * (question.bounds.sends - 2) < log(FEW_STATES)
 
 
 def _histories_win(question: Question, engines: _Engines) -> bool:
-    """Whether, with fewer sends, histories show all that holds and take less effort than the state engine.
+    """Return whether, with fewer sends, histories prove all that holds with less effort than the state engine.
 
     Histories count a process state again for each way in which acknowledgements led to it, so either engine may win.
     """
@@ -246,7 +251,7 @@ def _histories_win(question: Question, engines: _Engines) -> bool:
 
 
 def _histories_then_states(question: Question, engines: _Engines, shorter_within: int) -> Result:
-    """Judge by histories, and leave to the state engine what they do not decide."""
+    """Run the histories engine, then the state engine on the properties that remain undecided."""
     calls = question.calls
     try:
         result = engines.histories(question, shorter_within)
@@ -265,7 +270,7 @@ def _histories_then_states(question: Question, engines: _Engines, shorter_within
 
 
 def _with_violations_of(first: Result, later: Result) -> Result:
-    """The later result, with the violations of the first search that it has not looked for, or not reached."""
+    """Return `later`, adding the violations from `first` that the later search did not look for or reach."""
     judged = {p.name: p for p in later.properties}
     for item in first.properties:
         if item.verdict == "violated" and (item.name not in judged or judged[item.name].verdict != "violated"):

@@ -1,4 +1,4 @@
-"""Files that a command reads, up to a size, and writes: probed before a long run, written whole or not at all."""
+"""File input with size limits and encoding detection, and atomic file output."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .errors import EnvironmentProblem, UsageError
 from .progress import size_text
 
 WINDOWS_BYTES = "precede-windows-1252"
-"""An error handler for decoding: bytes that do not fit the encoding are read as Windows-1252, as Excel writes it."""
+"""The name of a codec error handler that reads invalid bytes as Windows-1252, which Excel writes."""
 
 
 def _as_windows(error: UnicodeError) -> tuple[str, int]:
@@ -23,7 +23,7 @@ codecs.register_error(WINDOWS_BYTES, _as_windows)
 
 
 def encoding_of(head: bytes) -> str:
-    """The encoding of a text that begins with these bytes: UTF-8, or UTF-16 or UTF-32 as PowerShell writes them."""
+    """Detect the encoding from the first bytes of a file: UTF-8, or UTF-16 or UTF-32 as PowerShell writes them."""
     if head.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
         return "utf-32"
     if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
@@ -33,7 +33,7 @@ def encoding_of(head: bytes) -> str:
 
 
 def probe(path: Path, option: str) -> None:
-    """Make sure that `path` can be written, without changing it, so that a long run does not end in a lost result.
+    """Check that `path` can be written, without changing it, so that a long run does not lose its result.
 
     Raises EnvironmentProblem or UsageError with one line that names `option`.
     """
@@ -51,9 +51,9 @@ def probe(path: Path, option: str) -> None:
 
 
 def read_bytes(path: Path, what: str, largest: int) -> bytes:
-    """The content of a file of at most `largest` bytes that should be a `what`, such as a trace.
+    """Read a file of at most `max_bytes` bytes. `description`, such as "trace", names the file in errors.
 
-    Raises EnvironmentProblem where there is no such file, or it cannot be read or is larger.
+    Raises EnvironmentProblem if the file is missing, unreadable or too large.
     """
     try:
         if not path.exists():
@@ -72,18 +72,18 @@ def read_bytes(path: Path, what: str, largest: int) -> bytes:
 
 
 def read_text(path: Path, what: str, largest: int) -> str:
-    """The text of a file as `read_bytes` reads it, in any encoding of `encoding_of`, with line feeds as line ends."""
+    """Read a file like `read_bytes`, decode it using `detect_encoding`, and convert line ends to line feeds."""
     data = read_bytes(path, what, largest)
     return data.decode(encoding_of(data), WINDOWS_BYTES).replace("\r\n", "\n").replace("\r", "\n")
 
 
 def spreadsheet_text(text: str) -> str:
-    """A text for a cell of a CSV file. An apostrophe keeps a spreadsheet from taking it for a formula."""
+    """Prefix a CSV cell with an apostrophe if a spreadsheet would interpret it as a formula."""
     return f"'{text}" if text.lstrip().startswith(("=", "+", "-", "@")) or text.startswith(("\t", "\r")) else text
 
 
 def write_text(path: Path, text: str) -> None:
-    """Write `text` to `path` in UTF-8, as `write_bytes` does."""
+    """Write `text` to `path` atomically, in UTF-8."""
     write_bytes(path, text.encode("utf-8"))
 
 

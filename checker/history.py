@@ -1,7 +1,8 @@
-"""The causal past that the checker, not the model, pairs with every process state and every packet.
+"""Causal pasts: ghost state that the checker attaches to every process state and packet. Models never see it.
 
-A past is a pair of sets (checker/README.md): the messages sent in it, each with the past before its own send, and
-the deliveries made in it. It has no order of deliveries, so two runs with the same computation meet in one state.
+A past consists of the messages sent in it, each with the past of its own send, and the deliveries made in it. It omits
+the order of deliveries, so equivalent interleavings reach the same state. Under *semantic* order, only events that the
+application declares dependent are ordered; a past then also lists the events of its own process.
 """
 
 from __future__ import annotations
@@ -15,20 +16,20 @@ MessageId = tuple[int, int]
 
 
 class Sent(NamedTuple):
-    """A message sent in a past, with the past of its sender just before the send.
+    """A sent message, with the causal past of its sender just before the send.
 
-    `depends_on`, where the order is semantic: the number of the sender's event on which the send depends, 0 for none.
+    `depends_on`, under semantic order only, is the number of the sender's event on which the send depends, or 0.
     """
 
     message: Message
     past: Past
     depends_on: int | None = None
     earlier: int = 0
-    """The messages that the sender sent before its last restart; a model counts from there."""
+    """The number of messages that the sender sent before its last restart. Models number messages from there."""
 
     @property
     def shown(self) -> Message:
-        """The message as models know it."""
+        """The message as the model sees it, numbered since its sender's last restart."""
         return self.message._replace(number=self.message.number - self.earlier)
 
     @property
@@ -37,27 +38,27 @@ class Sent(NamedTuple):
         return self.message[:2]
 
     def must_precede(self) -> frozenset[MessageId]:
-        """The messages that must be delivered before this one: those sent in its past, or, where the order is
-        semantic, those whose sends it depends on."""
+        """Return the messages that must be delivered before this one: those sent in its causal past or, under semantic
+        order, those on whose sends it depends."""
         if self.depends_on is None:
             return frozenset(s.id for s in self.past.sent)
         return self.past.behind(self.depends_on)
 
 
 class LocalEvent(NamedTuple):
-    """An event of the process itself, kept where the order is semantic: a send, a delivery, or internal."""
+    """A send, delivery or internal event of the process itself. Recorded under semantic order only."""
 
     kind: str
     """send | delivery | internal."""
     sent: Sent | None
     depends_on: int
-    """The number of the event of this process on which it depends, 0 for none."""
+    """The number of the event of the same process on which this one depends; 0 for none."""
 
 
 class Past(NamedTuple):
-    """Everything that happened before a point of one process or before one send.
+    """The causal past of a process state or of a send: all sends and deliveries that happened before it.
 
-    `events`, kept only where the order is semantic: the process's own events in their order.
+    `events` lists the process's own events in order, under semantic order only.
     """
 
     sent: frozenset[Sent] = frozenset()
@@ -65,12 +66,12 @@ class Past(NamedTuple):
     events: tuple[LocalEvent, ...] = ()
 
     def after_send(self, message: Message, depends_on: int | None = None, earlier: int = 0) -> Past:
-        """The past just after this process has sent `message`."""
+        """Return the past just after this process has sent `message`."""
         sent = Sent(message, self, depends_on, earlier)
         return Past(self.sent | {sent}, self.delivered, self._events_after("send", sent, depends_on))
 
     def after_delivery(self, sent: Sent, at: int, depends_on: int | None = None) -> Past:
-        """The past of process `at` just after it has delivered the message `sent`."""
+        """Return the past of process `at` just after it has delivered the message `sent`."""
         return Past(
             self.sent | sent.past.sent | {sent},
             self.delivered | sent.past.delivered | {(sent.id, at)},
@@ -78,14 +79,14 @@ class Past(NamedTuple):
         )
 
     def after_internal(self, depends_on: int | None) -> Past:
-        """The past just after an internal event."""
+        """Return the past just after an internal event."""
         return self._replace(events=self._events_after("internal", None, depends_on))
 
     def _events_after(self, kind: str, sent: Sent | None, depends_on: int | None) -> tuple[LocalEvent, ...]:
         return self.events if depends_on is None else (*self.events, LocalEvent(kind, sent, depends_on))
 
     def behind(self, number: int) -> frozenset[MessageId]:
-        """The messages on whose sends event `number` of this process depends, including its own; empty for 0."""
+        """Return the messages on whose sends local event `number` depends, including its own; empty for 0."""
         if number == 0:
             return frozenset()
         event = self.events[number - 1]
@@ -93,16 +94,16 @@ class Past(NamedTuple):
         return own | (frozenset() if event.kind == "send" else self.behind(event.depends_on))
 
     def to(self, destination: int) -> frozenset[MessageId]:
-        """The messages of this past that are addressed to `destination`."""
+        """Return the ids of the messages in this past that are addressed to `destination`."""
         return frozenset(s.id for s in self.sent if destination in s.message.dests)
 
     def delivered_at(self, destination: int) -> frozenset[MessageId]:
-        """The messages whose delivery at `destination` lies in this past."""
+        """Return the ids of the messages whose delivery at `destination` lies in this past."""
         return frozenset(m for m, d in self.delivered if d == destination)
 
     def required(self) -> frozenset[tuple[MessageId, int]]:
-        """The facts required here by the Propagation Constraints of Kshemkalyani and Singhal (Section 3): sent, not
-        known to be delivered, and not covered by a later message to the same destination."""
+        """Return the facts (m, d), "d must still get m", that the Propagation Constraints of Kshemkalyani and Singhal
+        (Section 3) require: m is sent, not known to be delivered at d, and not followed by a later message to d."""
         uncovered = {s.message: s.message.dests for s in self.sent}
         for later in self.sent:
             dests = later.message.dests
@@ -113,7 +114,7 @@ class Past(NamedTuple):
 
 
 def required_on_copy(sent: Sent, destination: int) -> frozenset[tuple[MessageId, int]]:
-    """The facts required on the copy of `sent` to `destination`: those required just before the send, less those
-    about its other destinations. The message's own entry is derivable from the envelope and is left out."""
+    """Return the facts that the copy of `sent` to `destination` must carry: those required just before the send, except
+    about its other destinations. The message's own entry follows from the envelope and is omitted."""
     others = sent.message.dests - {destination}
     return frozenset(fact for fact in sent.past.required() if fact[1] not in others)

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 before_first_file: list[Callable[[Path], None]] = []
-"""Functions to call once, with the file's path, before the first file of a user is run."""
+"""Callbacks to run once, with the file's path, before the first user file is executed."""
 
 notice_handlers: list[Callable[[str], None]] = []
 """Functions that show a notice to the user. Only the command line adds one, so the library stays silent."""

@@ -1,4 +1,4 @@
-"""The identity of a model's values: same types and same structure, whatever `==` says.
+"""Canonical forms of model values, which compare by type and structure instead of by `==`.
 
 Python calls `1`, `True` and `1.0` equal, and two named tuples of different classes too, but a model can tell them
 apart. Every table, cache and comparison of states or packets therefore uses `freeze(value)` as its key.
@@ -27,7 +27,7 @@ MAX_CACHED = 1 << 10
 """The cache of canonical forms is emptied when it has this many entries."""
 
 ATOMS = frozenset({int, str, bytes, NoneType})
-"""The types whose `==` is identity."""
+"""The types whose values are their own canonical form."""
 
 _PLAIN = ATOMS | {tuple, frozenset}
 _sets_or_plain = set(_PLAIN)
@@ -151,7 +151,7 @@ def identified_as_frozenset(kind: type[Value]) -> type[Value]:
 
 
 def shape_of(kind: type) -> Shape:
-    """Return the shape of a class other than tuple, frozenset and the `ATOMS`."""
+    """Return the shape of a class other than tuple, frozenset and the `ATOMIC_TYPES`."""
     return _shapes.get(kind) or _shapes.setdefault(kind, _derive_shape(kind))
 
 
@@ -171,7 +171,7 @@ def slots_of(kind: type) -> dict[str, Any]:
 
 
 class _Reference:
-    """Stands for one object in a form, without calling its `__eq__` or `__hash__`."""
+    """A wrapper that compares an object by identity, without calling its `__eq__` or `__hash__`."""
 
     __slots__ = ("target",)
 
@@ -186,7 +186,7 @@ class _Reference:
 
 
 class _Opaque:
-    """An object of an extension type that does not reveal its contents; its own `==` has to do."""
+    """A wrapper for an object of an extension type that hides its contents; it falls back on the object's `==`."""
 
     def __init__(self, target: Any) -> None:
         self.target = target
@@ -296,13 +296,13 @@ _CONTENTS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[Any], Sequ
         lambda parts: (parts[0], _pairs(parts[1:])),
     ),
 }
-"""For each built-in base class: the parts of a value, and the constructor's arguments for those parts."""
+"""For each built-in base class: functions from a value to its parts, and from the parts to constructor arguments."""
 
 _REFERENCE = Shape(_Reference, lambda value: (), lambda parts: parts[0].target)
 _OPAQUE = Shape(_Opaque, lambda value: (), lambda parts: parts[0])
 _SET = Shape(frozenset, lambda value: (frozenset(value),), lambda parts: parts[0])
 _BAG = Shape(Counter, tuple, lambda parts: frozenset(thaw(form) for form, count in parts[0] for _ in range(count)))
-"""A set with several identical items that `==` tells apart, such as two NaNs."""
+"""The shape of a set with several identical items that `==` tells apart, such as two NaNs."""
 
 _shapes: dict[type, Shape] = {_Opaque: _OPAQUE}
 _FALSE, _TRUE = (shape_of(bool), 0), (shape_of(bool), 1)

@@ -15,9 +15,9 @@ from precede.models import Message, Model
 from .history import Sent
 
 UNTAGGED = -1
-"""The tag of a plain `Message`, which can mean any message with the same fields."""
+"""The tag of a plain `Message`, which matches any message with the same fields."""
 NAME_ONLY = -2
-"""The tag of a program's delivery, which can mean any message with the same sender and number."""
+"""The tag of a program's delivery, which matches any message with the same sender and number."""
 
 _CLASS_PREFIX = "Message_"
 
@@ -64,7 +64,7 @@ def holds_tagged_message(value: Any) -> bool:
 
 
 def can_mean(message: Message, sent: Sent, process: int) -> bool:
-    """Return whether `message`, in an answer of the model at `process`, can stand for the send `sent`."""
+    """Return whether `message`, in a step that the model returns at `process`, can refer to the send `sent`."""
     sender, number, dests = sent.message
     if message[:2] != (sender, number - sent.earlier):
         return False

@@ -1,6 +1,6 @@
-"""How results and traces show themselves in a notebook.
+"""Renders results and traces as HTML in Jupyter notebooks.
 
-The page is built of results and traces, so these cannot import it: it is loaded by its name, and only here.
+The HTML viewer imports results and traces, so this module imports it lazily, by name, to avoid a cycle.
 """
 
 from __future__ import annotations
@@ -11,5 +11,5 @@ PAGE = "precede.checker.page.notebook"
 
 
 def shown(function: str, value: object) -> str:
-    """What `function` of the notebook's page makes of a result or a trace, as HTML."""
+    """Call the viewer's function named `function` on a result or a trace, and return the HTML."""
     return str(getattr(import_module(PAGE), function)(value))

@@ -1,4 +1,4 @@
-"""Services that only some operating systems have, each with an answer for the others (macOS, Windows)."""
+"""Operating-system services (processes, memory, signals, pipes), with fallbacks for macOS and Windows."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 
 def processors() -> int:
-    """How many processors this process may use."""
+    """Return the number of processors that this process may use."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
@@ -30,7 +30,7 @@ def user_cache() -> Path | None:
 
 
 def can_fork() -> bool:
-    """Whether this process can be copied safely now: the system has `fork`, and no other thread could hold a lock.
+    """Return whether forking is safe now: the system has `fork`, and no other thread could hold a lock.
 
     macOS has `fork`, but its system libraries start threads that Python does not see.
     """
@@ -38,26 +38,26 @@ def can_fork() -> bool:
 
 
 def hold_while_forking(held: threading.RLock) -> None:
-    """Take a lock around every `fork`, so that no child inherits it from a thread that it does not have."""
+    """Acquire a lock around every `fork`, so that no child inherits it from a thread that the child lacks."""
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(before=held.acquire, after_in_parent=held.release, after_in_child=held.release)
 
 
 def signals(*names: str) -> tuple[signal.Signals, ...]:
-    """Those of the named signals, such as "SIGHUP", that this system has."""
+    """Return those of the named signals, such as "SIGHUP", that this system has."""
     return tuple(getattr(signal, name) for name in names if hasattr(signal, name))
 
 
 def set_alarm(seconds: float) -> float:
-    """Have SIGALRM sent after `seconds` (0: never), and return the seconds left of the previous alarm.
+    """Schedule SIGALRM after `seconds` (0 cancels it), and return the seconds left of the previous alarm.
 
-    Without alarms nothing is sent, so a time limit takes effect only between two calls of the model.
+    On a system without alarms this does nothing, so a time limit takes effect only between two model calls.
     """
     return signal.setitimer(signal.ITIMER_REAL, seconds)[0] if hasattr(signal, "setitimer") else 0.0
 
 
 def alarm_is_set() -> bool:
-    """Whether somebody has asked for a SIGALRM that is still to come."""
+    """Return whether a SIGALRM is scheduled."""
     return hasattr(signal, "getitimer") and signal.getitimer(signal.ITIMER_REAL)[0] > 0
 
 
@@ -70,7 +70,7 @@ def limit_memory(most_bytes: int) -> None:
 
 
 def reuse_freed_memory() -> None:
-    """Let glibc keep freed blocks of up to 32 MiB: Z3 takes and frees such blocks for every condition of a proof."""
+    """Let glibc keep freed blocks of up to 32 MiB: Z3 allocates and frees such blocks for every solver query."""
     if sys.platform == "linux":
         import ctypes
 
@@ -82,7 +82,7 @@ def reuse_freed_memory() -> None:
 
 
 def peak_memory() -> int:
-    """The largest resident size of this process so far, in bytes."""
+    """Return the peak resident size of this process so far, in bytes."""
     try:
         import resource
     except ImportError:
@@ -95,7 +95,7 @@ def peak_memory() -> int:
 
 
 def current_memory(process: int | None = None) -> int:
-    """The resident size in bytes of the process with this id, or of this process; 0 for one that has ended."""
+    """Return the resident size in bytes of the process with this id (default: this one); 0 if it has ended."""
     with suppress(OSError, ValueError, IndexError):
         return int(Path(f"/proc/{process or 'self'}/statm").read_text().split()[1]) * mmap.PAGESIZE
     import psutil
@@ -107,7 +107,7 @@ def current_memory(process: int | None = None) -> int:
 
 
 def free_memory(cgroup: Path = Path("/sys/fs/cgroup")) -> int:
-    """How many more bytes this process can get without swapping; in a Linux container, within its limit."""
+    """Return the bytes that this process can still allocate without swapping or exceeding its container's limit."""
     import psutil
 
     free = int(psutil.virtual_memory().available)
@@ -157,7 +157,7 @@ def _bytes_of(max_rss: int) -> int:
 
 
 def kill_group(child: subprocess.Popen[Any]) -> None:
-    """Kill a child that leads a session of its own, with all it started; without process groups, the child alone."""
+    """Kill a child that is a session leader, with its descendants; without process groups, only the child."""
     with suppress(ProcessLookupError, PermissionError):
         if hasattr(os, "killpg"):
             os.killpg(child.pid, signal.SIGKILL)
@@ -182,7 +182,7 @@ def lock(descriptor: int) -> None:
 
 
 def never_block(pipe: int) -> None:
-    """Make reading and writing a pipe return at once. Raises OSError on Windows before Python 3.12."""
+    """Make a pipe non-blocking. Raises OSError on Windows before Python 3.12."""
     if not hasattr(os, "set_blocking"):
         raise OSError("talking to a program needs Python 3.12 or newer on this system")
     os.set_blocking(pipe, False)

@@ -22,7 +22,7 @@ INCOMPLETE_STATE = (
 
 
 def confirmed(result: Result, question: Question, program: Program) -> Result:
-    """The result with notes on how the program was asked. Raises ProgramError if it now answers differently.
+    """Replay a program's counterexamples and add notes. Raises ProgramError if it now replies differently.
 
     A run that is stuck only because `--timers` keeps a timer from firing is no violation: its verdict is incomplete.
     """
@@ -48,7 +48,7 @@ def confirmed(result: Result, question: Question, program: Program) -> Result:
 
 
 def _confirmed(found: PropertyResult, question: Question, program: Program, ends: list[Node]) -> PropertyResult:
-    """Take the counterexample of one property without merging states, and add its last states to `ends`."""
+    """Replay the counterexample of one property without merging states, and add its final states to `ends`."""
     witness = found.witness
     if witness is None:
         return found

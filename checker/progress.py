@@ -1,4 +1,4 @@
-"""One progress line on a terminal; silence in pipes and files."""
+"""A progress line that is shown on a terminal, and suppressed in pipes and files."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ STARTING = "starting"
 
 @dataclass(frozen=True)
 class Progress:
-    """What an exploration, ours or TLC's, has done so far.
+    """The current statistics of a search, by precede or by TLC.
 
-    `frontier` counts states that wait for their expansion; `memory_bytes` is the resident size of the exploring
-    process, 0 where the system does not tell. `engine` is `states` or `histories` if that engine is exploring the
-    whole bound, and empty for any other search.
+    `frontier` counts the states that await expansion; `memory_bytes` is the resident size of the searching process, or
+    0 if unknown. `engine` is "states" or "histories" if that engine is exploring the whole bound, and empty for any
+    other search.
     """
 
     states: int
@@ -36,7 +36,7 @@ class Progress:
 
 
 def progress_text(progress: Progress) -> str:
-    """The one line: states, transitions, frontier, depth, rate, memory. Random walks count no states."""
+    """Format states, transitions, frontier, depth, rate and memory in one line. Random walks count no states."""
     counted, unit = (progress.states, "") if progress.states else (progress.transitions, " transitions")
     rate = counted / progress.seconds if progress.seconds > 0 else 0
     return (
@@ -57,7 +57,7 @@ def join_with_and(names: Sequence[str]) -> str:
 
 
 def size_text(size: int) -> str:
-    """A number of bytes for people, in binary units."""
+    """Format a number of bytes in KiB, MiB or GiB."""
     if size < 2**20:
         return f"{size / 2**10:.0f} KiB"
     return f"{size / 2**20:,.0f} MiB" if size < 2**30 else f"{size / 2**30:.2f} GiB"
@@ -82,17 +82,17 @@ class ProgressLine:
             self._stream.flush()
 
     def __call__(self, progress: Progress) -> None:
-        """Show the figures of an exploration."""
+        """Show the statistics of a search."""
         self.text(progress_text(progress))
 
     def say(self, text: str) -> None:
-        """Print a line that stays, also in pipes and files. A stream that cannot be written ends no search."""
+        """Print a permanent line, also in pipes and files. Write errors are ignored, so that the search continues."""
         with suppress(OSError):
             self._stream.write(f"{CLEAR if self._shown else ''}precede: {text}\n")
             self._stream.flush()
 
     def text(self, text: str) -> None:
-        """Show any one-line text, at most ten times a second."""
+        """Replace the progress line by `text`, at most ten times a second."""
         now = time.monotonic()
         if not self._shown or now - self._last < REFRESH_SECONDS:
             return

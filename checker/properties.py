@@ -1,4 +1,7 @@
-"""Properties by name: the built-in ones, and a user's own function in a Python file."""
+"""Resolves the properties to check: built-in names, claims of papers, and user-defined Python functions.
+
+A function's parameter names determine its *kind*: whether it is evaluated on states, packets, steps or global states.
+"""
 
 from __future__ import annotations
 
@@ -22,9 +25,9 @@ from .loading.user_code import calls_user_code, line_in, listed, one_line, print
 from .programs import Body, Node, Program
 
 BUILT_IN = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
-"""The built-in properties that every engine judges."""
+"""The built-in properties that every engine can check."""
 ACROSS = ("TotalOrder", "Agreement", "SendProgress")
-"""The built-in properties about all processes; only the search of global states and single runs judge them."""
+"""The built-in properties about all processes together. Only the state engine and single runs check them."""
 NAMES = (*BUILT_IN, *ACROSS)
 LIVENESS = ("Delivery", "Agreement", "SendProgress")
 """The properties that a quiescent state or a fair cycle violates."""
@@ -35,15 +38,15 @@ KINDS = {
     "step": ("model", "process", "before", "event", "after", "past"),
     "global": ("model", "states", "deliveries", "pasts"),
 }
-"""What a property of each kind may ask for by the names of its parameters."""
+"""The parameter names that a property function of each kind may use."""
 _MODEL_VALUES = frozenset({"state", "states", "packet", "before", "event", "after"})
 
 
 @dataclass(frozen=True)
 class UserProperty:
-    """A user's property: a function of a process state, a packet, a step or all processes that must answer True.
+    """A property given as a Python predicate on a process state, a packet, a step or a global state.
 
-    `judge` is called with the values of `needs` as keywords; it returns a bool or raises PropertyError.
+    `evaluate` takes the parameters named in `needs` as keywords; it returns a bool or raises PropertyError.
     """
 
     name: str
@@ -51,30 +54,30 @@ class UserProperty:
     needs: frozenset[str]
     judge: Callable[..., bool]
     for_each_past: bool = False
-    """Call the function once for each causal past although it does not take one, because it counts its calls."""
+    """Whether to call the function once per causal past although it takes none, because it counts its calls."""
     words: str | None = None
-    """The first paragraph of a user's docstring, which may be empty; None for properties that precede makes itself."""
+    """The first paragraph of the user's docstring, possibly empty; None for properties that precede defines."""
     function: Callable[..., Any] | None = None
-    """The function as it was written, which `precede prove` reads."""
+    """The unwrapped function, which `precede prove` executes symbolically."""
 
 
 def name_of(item: str | UserProperty) -> str:
-    """The name of a built-in property or of a user's."""
+    """Return the name of a built-in or user-defined property."""
     return item if isinstance(item, str) else item.name
 
 
 def is_global(item: str | UserProperty) -> bool:
-    """Whether a property is about all processes together."""
+    """Return whether a property is about all processes together."""
     return item in ACROSS if isinstance(item, str) else item.kind == "global"
 
 
 def reads_order(item: str | UserProperty) -> bool:
-    """Whether a property tells apart states that differ only in the order of a process's deliveries."""
+    """Return whether a property distinguishes states that differ only in the order of a process's deliveries."""
     return item == "TotalOrder" if isinstance(item, str) else "deliveries" in item.needs
 
 
 def require_local(properties: Sequence[str | UserProperty], who: str) -> None:
-    """Raise UsageError if one of the properties compares processes, which `who` cannot do."""
+    """Raise UsageError if a property is global. `who` names the engine or option that cannot check it."""
     for item in filter(is_global, properties):
         why = "needs global states" if item == "SendProgress" else "compares processes"
         raise UsageError(
@@ -84,7 +87,7 @@ def require_local(properties: Sequence[str | UserProperty], who: str) -> None:
 
 
 def with_statement(name: str, explanation: str) -> str:
-    """The explanation of a violation; if the property is a paper's claim, with the statement that its id stands for."""
+    """Return the explanation of a violation, with the claim's statement appended if the property is a claim."""
     if explanation != f"{name} does not hold":
         return explanation
     from .claims import CLAIMS
@@ -93,7 +96,7 @@ def with_statement(name: str, explanation: str) -> str:
 
 
 def _claimed(spec: str, name: str | None) -> UserProperty | None:
-    """The claim of a paper with this id, as a property; None if there is none."""
+    """Return the paper's claim with the id `spec` as a property; None if there is none."""
     from .claims import CLAIMS
 
     claim = next((c for c in CLAIMS.values() if c.id.lower() == spec.lower()), None)
@@ -106,7 +109,7 @@ def _claimed(spec: str, name: str | None) -> UserProperty | None:
 
 
 AT_RISK = ("Delivery", "Integrity")
-"""The properties that faults endanger in any algorithm, and that are therefore judged by default with faults."""
+"""The properties that faults endanger in any algorithm. With faults they are checked by default."""
 
 
 def select_properties(
@@ -117,12 +120,11 @@ def select_properties(
     faulty: bool = False,
     beside: Sequence[str | UserProperty] = (),
 ) -> tuple[str | UserProperty, ...]:
-    """The properties `specs`: built-in names, claims such as C-KS-L1, path/to/file.py:function, or functions. Without
-    any: what the model claims, and where runs are `faulty` also what faults put at risk. `name` is the model's own.
+    """Resolve `specs`: built-in names, claim ids such as C-KS-L1, path/to/file.py:function, or functions.
 
-    Different properties get different names, also from the properties `beside` them, since results are keyed by name.
-
-    Raises UsageError (no such property) or SpecificationError (what is there cannot be a property).
+    Without `specs`, return the properties that the model claims, plus `FAULT_PROPERTIES` if `faulty`. `name` is the
+    model's name. Results are keyed by name, so each property gets a unique one, also among those in `beside`. Raises
+    UsageError (no such property) or SpecificationError (the object cannot be a property).
     """
     if not specs:
         return tuple(dict.fromkeys((*_claims(model), *(AT_RISK if faulty else ()))))
@@ -159,7 +161,7 @@ def _name_function(function: Callable[..., bool], others: Sequence[str | UserPro
 
 
 def _for_program(item: str | UserProperty) -> str | UserProperty:
-    """The property, given a program's states and bodies as Python values."""
+    """Wrap a property so that it receives a program's states and packet bodies as decoded JSON."""
     if isinstance(item, str):
         return item
     if item.words is None:
@@ -169,7 +171,7 @@ def _for_program(item: str | UserProperty) -> str | UserProperty:
 
 
 def as_given(value: Any) -> Any:
-    """A value as a user's property gets it: of a program, the JSON of its `state` or of a body, decoded.
+    """Return a value as a property function receives it: a program's `state` or packet body is decoded from JSON.
 
     Raises PropertyError for a state that the program did not report.
     """
@@ -225,7 +227,7 @@ def _load(spec: str, path: str, name: str) -> UserProperty:
 
 
 def _own(spec: str, where: str, function: Callable[..., Any]) -> UserProperty:
-    """A user's function as a property, if it is a plain one or a partial of one."""
+    """Turn a plain function, or a partial of one, into a property. Raises SpecificationError otherwise."""
     inner = unwrap_partial(function)[0]
     if not inspect.isfunction(inner) or inspect.iscoroutinefunction(inner):
         name = where.rpartition(" ")[2]
@@ -261,7 +263,7 @@ def _test_set_orders(spec: str, judge: Callable[..., bool]) -> Callable[..., boo
 
 
 def _kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[str]]:
-    """The kind of a property, inferred from its parameter names, and the parameters that the checker must pass."""
+    """Infer the kind of a property from its parameter names; also return the parameters to pass."""
     inner, args, keywords = unwrap_partial(function)
     try:
         signature = inspect.signature(partial(inner, *args, **keywords))

@@ -1,4 +1,4 @@
-"""A question: a model with its readings, bounds, properties and scenario, built from the options of a command."""
+"""A verification problem: a model, bounds, properties and search options, built from command-line options."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ DEFAULT_SENDS = 4
 TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS = 4, 2
 """The default bound for TotalOrder. Unless senders address themselves, two senders share two receivers only among 4."""
 DEFAULT_RUNS = 10_000
-"""Runs of a directed search."""
+"""The default number of runs of a directed (guided random) search."""
 DEFAULT_STEPS, MOST_STEPS, MOST_Z3_PROCESSES = 8, 40, 6
 """The length of the runs that Z3 searches, and its limits."""
 ENGINES = ("auto", "histories", "states")
@@ -35,10 +35,10 @@ ORDERS = ("bfs", "dfs", "random")
 
 @dataclass(frozen=True)
 class Search:
-    """How the runs are explored. Raises UsageError for an unknown engine or order.
+    """The engine and the search order. Raises UsageError if either is unknown.
 
-    The engine `auto` takes histories where they are faster, and else global states. `keep` says whether the state
-    engine remembers whole states (`rows`) or their `fingerprints`. `seed` and `walks` are those of the order `random`.
+    The engine "auto" picks the faster of histories and global states. `keep` says whether the state engine stores whole
+    state vectors ("rows") or "fingerprints". `seed` and `walks` apply to the order "random".
     """
 
     engine: str = "auto"
@@ -48,7 +48,7 @@ class Search:
     seed: int = 0
     walks: int = 10_000
     assume_symmetry: bool = False
-    """Implies `symmetry`, and tests it on a sample of the calls only."""
+    """Implies `symmetry`, but tests the model's symmetry on only a sample of its calls."""
 
     def __post_init__(self) -> None:
         if self.assume_symmetry:
@@ -65,7 +65,7 @@ BY_STATES = Search("states")
 
 @dataclass(frozen=True)
 class Question:
-    """A model, the runs to explore, the properties to judge, how to search, and when to stop."""
+    """A verification problem: the model, the bounds, the properties to check, how to search, and when to stop."""
 
     calls: ModelCalls
     bounds: Bounds
@@ -76,7 +76,7 @@ class Question:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """What the asker should know about the question."""
+        """Remarks on the options, to show with the result."""
         if self.bounds.channel != "fifo-arrival" or not self.calls.model.direct:
             return ()
         return ("the model has no arrival step of its own, so fifo-arrival is the same as unordered",)
@@ -100,11 +100,9 @@ def ask(
     properties: Sequence[str | Callable[..., bool]] = (),
     scenario: Path | None = None,
 ) -> Question:
-    """The question that the options of `precede check` ask; omitted options get their defaults.
+    """Build the problem that the options of `precede check` describe; omitted options get their defaults.
 
-    A model may also be given as a class or an instance, a property as a function. A scenario brings its own processes
-    and messages.
-
+    A model may also be a class or an instance, and a property a function. A scenario fixes the processes and messages.
     Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
     """
     from .calls import ModelCalls

@@ -1,4 +1,4 @@
-"""A result as readable text. Everything printed says what it counts and within which bound it holds."""
+"""Formats a model-checking result as text. Every count says what it counts, and every verdict states its bound."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ CONTROLS = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]"
 
 
 class _TextOnly(Console):
-    """A console to which no text, such as a model's title, can send escape codes."""
+    """A console that replaces control characters, so that text such as a model's title cannot send escape codes."""
 
     def render(self, renderable: RenderableType, options: ConsoleOptions | None = None) -> Iterable[Segment]:
         for segment in super().render(renderable, options):
@@ -56,16 +56,16 @@ class _TextOnly(Console):
 
 
 def console() -> Console:
-    """Standard output: colour on a terminal unless NO_COLOR is set, plain lines in a pipe."""
+    """Return a console for standard output: colour on a terminal unless NO_COLOR is set, plain text in a pipe."""
     return _TextOnly(highlight=False, markup=False, emoji=False, soft_wrap=True)
 
 
 def aligned(
     rows: Iterable[Sequence[Cell]], right: Sequence[int] = (), indent: int = 2, widths: Sequence[int] = ()
 ) -> list[Text]:
-    """Rows as lines with aligned columns; the columns in `right` are right-aligned. Nothing pads the end of a line.
+    """Format rows as lines with aligned columns and no trailing spaces. The columns in `right` are right-aligned.
 
-    `widths` are those that the columns have at least: rows that are shown one after the other are aligned by them.
+    `widths` gives minimum column widths, which align rows that are printed in separate calls.
     """
     cells = [
         [cell if isinstance(cell, Text) else Text(cell, style=STYLES.get(cell, "")) for cell in row] for row in rows
@@ -87,7 +87,7 @@ def aligned(
 
 
 def assumptions(bounds: Bounds, scenario: str | None = None) -> str:
-    """The runs that a verdict is about: "3 processes with at most 4 multicasts, unordered channels, ..."."""
+    """Describe the runs that a verdict covers: "3 processes with at most 4 multicasts, unordered channels, ..."."""
     system = f"{CHANNEL_TEXT[bounds.channel]}, {SELF_TEXT[bounds.self_addressed]}"
     for most, fault in zip(bounds.faults, FAULT_TEXT, strict=True):
         if most:
@@ -103,17 +103,17 @@ def assumptions(bounds: Bounds, scenario: str | None = None) -> str:
 
 
 def unchecked_order(names: Iterable[str]) -> str:
-    """Return the ending of a positive verdict on these properties: empty if CausalOrder is among them."""
+    """Return a caveat to append to a positive verdict if CausalOrder is not among `names`, else ""."""
     return "" if "CausalOrder" in names else "; CausalOrder was not checked"
 
 
 def warning_lines(warnings: Iterable[str]) -> list[Text]:
-    """Return the lines that stand directly under a verdict."""
+    """Format the warnings that are printed directly under a verdict."""
     return [Text(f"warning: {warning}", style="yellow") for warning in warnings]
 
 
 def verdict_sentence(result: Result) -> str:
-    """The verdict in one sentence, with its bound and its assumptions."""
+    """Format the verdict as one sentence, with its bound and its assumptions."""
     runs = assumptions(result.bounds, result.scenario)
     if result.order == "semantic":
         runs += ", ordering only messages that depend on each other"
@@ -132,7 +132,7 @@ def verdict_sentence(result: Result) -> str:
 
 
 def why_incomplete(result: Result) -> str:
-    """What stopped the search, or what it did not decide."""
+    """Say what stopped the search, or which properties it left undecided."""
     empty = [p for p in result.properties if p.empty]
     if empty and not result.stopped:
         return empty[0].note
@@ -141,13 +141,13 @@ def why_incomplete(result: Result) -> str:
 
 
 def first_violation(result: Result) -> PropertyResult | None:
-    """The violated property with the shortest counterexample; the first in order of several that are as short."""
+    """Return the violated property with the shortest counterexample (the first on a tie), or None."""
     violated = [p for p in result.properties if p.witness is not None]
     return min(violated, key=lambda p: p.trace_length or 0, default=None)
 
 
 def result_lines(result: Result, title: str, verbose: bool = True) -> list[Text]:
-    """The verdict, the properties, what was covered, and notes; `verbose` adds the tables of counts and labels."""
+    """Format the verdict, the properties, coverage and notes; `verbose` adds the tables of counts and labels."""
     title = f"{result.model}: {title}" if title else result.model
     title += f", readings {readings_text(result)}" if result.readings else ""
     lines = [Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)]
@@ -166,17 +166,17 @@ def result_lines(result: Result, title: str, verbose: bool = True) -> list[Text]
 
 
 def readings_text(result: Result) -> str:
-    """The readings as they are written on the command line: "KS-2b KS-10a"."""
+    """Format the selected readings (interpretations of ambiguous steps) as on the command line: "KS-2b KS-10a"."""
     return " ".join(f"{id}{letter}" for id, letter in result.readings.items())
 
 
 def counterexample_text(result: Result) -> str:
-    """The name for this search's counterexamples: "shortest" only if the search guarantees that."""
+    """Return "shortest counterexample" if the search guarantees minimal length, else "counterexample"."""
     return "shortest counterexample" if result.shortest else "counterexample"
 
 
 def property_lines(properties: Sequence[PropertyResult], counterexample: str) -> list[Text]:
-    """One line for each property: its verdict and the length of its counterexample; then what was counted."""
+    """Format a table of each property's verdict and counterexample length, followed by its counts and notes."""
     rows = [["property", "verdict", counterexample]]
     remarks: dict[str, list[str]] = {}
     for p in properties:
@@ -190,7 +190,7 @@ def property_lines(properties: Sequence[PropertyResult], counterexample: str) ->
 
 
 def coverage_lines(result: Result) -> list[Text]:
-    """How much was explored, in one line, and the labelled steps of the model that no run executed."""
+    """Summarise in one line how much was explored, and list the labelled steps that no run executed."""
     counts = [(result.distinct_states, "distinct global state"), (result.transitions, "transition")]
     if result.distinct_states is None and result.pairs is None:
         counts = [(result.transitions, "step")]
@@ -206,7 +206,7 @@ def coverage_lines(result: Result) -> list[Text]:
 
 
 def count_lines(result: Result) -> list[Text]:
-    """The sizes of what was explored, each with what it counts."""
+    """Format a table of the search statistics: states, transitions, time and memory."""
     past = "causal past" if result.pasts in (None, "full") else f"{result.pasts} causal past"
     kept = ((result.orbits, "states kept, one for all that differ only by a renaming of processes"),)
     states = (
@@ -228,7 +228,7 @@ def count_lines(result: Result) -> list[Text]:
 
 
 def label_lines(labels: Sequence[LabelCount], complete: bool) -> list[Text]:
-    """How often each labelled step of the model ran, changed the variable it rewrites, and ended in a wait."""
+    """Format a table of how often each labelled step of the model ran, changed its variable, and waited."""
     if not labels:
         return [Text("the model labels none of its steps, so nothing is known about which of them ran")]
     rows: list[list[Cell]] = [["step", "executed", "changed its variable", "waited"]]

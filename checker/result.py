@@ -1,4 +1,4 @@
-"""What an exploration found. One shape for the command line, for JSON and for the tests."""
+"""Events, counterexamples and the result of a model-checking run, shared by all engines and output formats."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ class SendEvent(NamedTuple):
 
 
 class ReceiveEvent(NamedTuple):
-    """Process `process` receives its copy of `message` (sender, number); None: a packet of the protocol itself.
+    """Process `process` receives its copy of `message` (sender, number); None means a signal (control message).
 
-    Where more than one packet may be meant (a model that is not direct, or duplicates), `sender` is who transmitted it
-    and `place` its place, from 0, among what is in transit from there, in the order of transmission.
+    If that is ambiguous (with duplicates, or a model that is not direct), `sender` is the transmitting process and
+    `place` the packet's index, from 0, among those in transit from there, in order of transmission.
     """
 
     process: int
@@ -38,7 +38,7 @@ class ReceiveEvent(NamedTuple):
 
 
 class InternalEvent(NamedTuple):
-    """Process `process` takes a step by itself."""
+    """Process `process` takes a spontaneous step."""
 
     process: int
     alternative: int = 0
@@ -51,8 +51,8 @@ class JointEvent(NamedTuple):
 
 
 class FaultEvent(NamedTuple):
-    """A fault: duplicate | lose a packet, or crash | restart `process`. A packet is the one at `place` of those in
-    transit from `sender` to `process`; its duplicate is the youngest of its channel."""
+    """A fault: "duplicate" or "lose" a packet, or "crash" or "restart" `process`. The packet has index `place` among
+    those in transit from `sender` to `process`; a duplicate joins the end of the channel."""
 
     kind: str
     process: int
@@ -62,15 +62,15 @@ class FaultEvent(NamedTuple):
 
 Event = SendEvent | ReceiveEvent | InternalEvent | JointEvent | FaultEvent
 Schedule = tuple[Event, ...]
-"""One interleaving, from the initial state on: enough to re-execute a run."""
+"""The events of one run from the initial state, enough to execute it again."""
 
 
 @dataclass(frozen=True)
 class Witness:
-    """A shortest run found to a violation, and what is wrong at its end.
+    """The shortest violating run that was found, with an explanation of the violation.
 
-    `process` is where it shows; `message` is the offending message (delivered too early, held needlessly, or the
-    subject of a missing or redundant fact); `before` is the message it should have waited for, where there is one.
+    `process` is where the violation occurs; `message` is the offending message (delivered too early, held needlessly,
+    or the subject of a missing or redundant fact); `before` is the message that it should have waited for, if any.
     """
 
     schedule: Schedule
@@ -79,14 +79,14 @@ class Witness:
     message: MessageId | None = None
     before: MessageId | None = None
     loop: int | None = None
-    """Where the run is a lasso: how many steps lead to the state that the rest of them returns to, for ever."""
+    """For a lasso: the number of steps before the loop that repeats for ever."""
 
 
 class Judged(NamedTuple):
-    """How much there was to judge in the runs explored.
+    """Counts of the events in the explored runs, used to detect vacuous verdicts.
 
-    `sends`: distinct messages with the causal past of their senders; `deliveries`: each of them with a process that
-    delivers it; `steps`: distinct process states, each with its causal past, to which a step led.
+    `sends`: distinct messages with the causal past of their senders; `deliveries`: pairs of such a message and a
+    process that delivers it; `steps`: distinct process states, each with its causal past, to which a step led.
     """
 
     sends: int
@@ -95,10 +95,10 @@ class Judged(NamedTuple):
 
 
 class Sending(NamedTuple):
-    """How far the algorithm lets the application send. None means undecided, for the reason in `stopped`.
+    """Whether the algorithm blocks the application's sends. None means undecided, for the reason in `stopped`.
 
-    `allowed`: the most sends that the bound permits in one run; `reached`: the most that a run has; `blocked`: whether
-    SendProgress is violated, as `explanation` describes.
+    `allowed`: the most sends that the bound permits in one run; `reached`: the most sends in any run; `blocked`:
+    whether SendProgress is violated, as `explanation` describes.
     """
 
     allowed: int
@@ -128,10 +128,10 @@ class Sending(NamedTuple):
 
 @dataclass(frozen=True)
 class PropertyResult:
-    """The verdict on one property: holds | violated | incomplete | not applicable.
+    """The verdict on one property: "holds", "violated", "incomplete" or "not applicable".
 
-    `counts` holds named numbers of occurrences (null in JSON when the search ended before they were complete). `empty`:
-    it is incomplete because nothing that it speaks of happened in any run (`coverage.settled`).
+    `witness` is the counterexample. `counts` holds named counters (None if the search ended before they were complete).
+    `empty` marks a verdict that is incomplete because it would be vacuous (`downgrade_vacuous`).
     """
 
     name: str
@@ -143,16 +143,16 @@ class PropertyResult:
 
     @property
     def trace_length(self) -> int | None:
-        """The number of steps of the witness; None without one."""
+        """The number of steps of the counterexample; None without one."""
         return len(self.witness.schedule) if self.witness else None
 
 
 @dataclass(frozen=True)
 class LabelCount:
-    """How a labelled statement of the model behaved over all distinct calls.
+    """Coverage counts of one labelled statement of the model, over all distinct calls.
 
-    `fired`: calls that executed it; `changed`: executions that changed the variable it rewrites (None where it rewrites
-    none): a pruning step prunes when this is not 0; `waited`: calls that it ended with None, the paper's wait.
+    `fired`: calls that executed it; `changed`: executions that changed the variable it updates (None if it updates
+    none), so non-zero if a pruning step ever prunes; `waited`: calls in which it returned None, the paper's "wait".
     """
 
     label: str
@@ -163,14 +163,13 @@ class LabelCount:
 
 @dataclass(frozen=True)
 class Result:
-    """The outcome of one exploration. Counts that were not computed are None.
+    """The result of one model-checking run. Counts that were not computed are None.
 
-    `distinct_states` and `transitions` count global states and steps between them (initial state not among the
-    transitions); `local_states` distinct (process state, past) pairs reached; `packets` distinct packets that were in
-    transit; `depth` the largest number of steps to a state. `orbits` counts the states kept where each stands for all
-    that differ from it in the numbers of processes only; the other counts are of what they stand for.
-    `omission_probability` is at most how likely it is that a state was taken for another and left out. `shortest` says
-    that no run within the bound shows a violation in fewer steps than the counterexample that is given for it.
+    `distinct_states` and `transitions` count global states and the steps between them; `local_states` distinct pairs of
+    process state and causal past; `packets` distinct packets in transit; `depth` the steps to the farthest state. With
+    symmetry reduction, `orbits` counts the stored representatives, and the other counts refer to the unreduced space.
+    `omission_probability` bounds the probability that a fingerprint collision hid a state. `shortest` says that no run
+    within the bound violates a property in fewer steps than its reported counterexample.
     """
 
     engine: str
@@ -198,7 +197,7 @@ class Result:
     notes: tuple[str, ...] = ()
     judged: Judged | None = None
     order: str = "causal"
-    """What a model orders: `causal`, or `semantic` where only messages that depend on each other are ordered."""
+    """The order that the model enforces: "causal", or "semantic" if only dependent messages are ordered."""
     settings: tuple[str, ...] = ()
     """The parameters of the model that were set, such as K=5."""
     program: str | None = None
@@ -206,13 +205,13 @@ class Result:
     digest: str | None = None
     """The digest of the model's source (`loading.digest`)."""
     effort: int = 0
-    """Of a closure of transmissions: about how many global states can be searched in the same time. Not in JSON."""
+    """For histories over transmitted packets: about how many global states take the same time. Not in JSON."""
     exhaustive: bool = False
     """Whether every run was covered, even if a property is left undecided. Not in JSON."""
     refuses_sends: bool = False
     """Whether the model may have refused a send in the runs covered. Not in JSON."""
     sending: Sending | None = None
-    """Blocked senders and unreached sends (`vacuity.add_sending`); None if they were not looked for."""
+    """Blocked senders and unreached sends (`add_sending_report`); None if they were not checked."""
 
     def __post_init__(self) -> None:
         if any(p.witness is not None and p.witness.loop is not None for p in self.properties):
@@ -228,9 +227,9 @@ class Result:
 
     @property
     def verdict(self) -> str:
-        """A violation beats incomplete; `holds` only when the whole bound was explored.
+        """The overall verdict. A violation beats "incomplete"; "holds" requires that the whole bound was explored.
 
-        A property that is not applicable decides nothing; without any other one the verdict is `not applicable`.
+        Properties that are not applicable are ignored; if there are no others, the verdict is "not applicable".
         """
         verdicts = {p.verdict for p in self.properties} - {"not applicable"}
         if "violated" in verdicts:
@@ -246,7 +245,7 @@ class Result:
 
     @property
     def exit_code(self) -> int:
-        """TLC's codes where it has one: 12 before 11 before 13, a violation before incomplete."""
+        """The exit code, as in TLC: 12 (safety) before 11 (stuck) before 13 (cycle); then 3 (incomplete) or 0."""
         violated = {p.name: p for p in self.properties if p.verdict == "violated"}
         if violated.keys() - {"Delivery"}:
             return VIOLATED
@@ -256,11 +255,11 @@ class Result:
         return HOLDS if self.verdict == "holds" else INCOMPLETE
 
     def _repr_html_(self) -> str:
-        """The result in a notebook: its verdicts, and the page of its first counterexample."""
+        """Render the verdicts and the first counterexample in a notebook."""
         return shown("result_in_notebook", self)
 
     def as_json(self) -> dict[str, Any]:
-        """The versioned JSON object of `--json`; `checker.formats` describes its fields."""
+        """Return the versioned JSON object of `--json`; the package `formats` describes its fields."""
         properties = {
             p.name: {
                 "verdict": p.verdict,

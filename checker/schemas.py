@@ -1,6 +1,6 @@
-"""The JSON formats of all commands, frozen in one file, schemas.json: names, versions and fields.
+"""Guards the compatibility of the JSON formats, using a snapshot of their names, versions and fields: schemas.json.
 
-`python -m precede.checker.schemas` rewrites the file. It refuses to drop a field unless the format's version was
+Running this module with `python -m` updates the snapshot. It refuses to drop a field unless the format's version was
 raised, because readers of that version may rely on the field.
 """
 
@@ -17,11 +17,11 @@ from .errors import ConfigurationError
 
 FILE = Path(__file__).with_name("schemas.json")
 VERSION = 1
-"""Of the file itself."""
+"""The version of the layout of schemas.json itself."""
 
 
 def current() -> dict[str, Any]:
-    """The formats as the code has them, by name."""
+    """Return the formats that the code defines now, by name."""
     found = {f.name: f for f in vars(formats).values() if isinstance(f, formats.Format)}
     return {
         "schemas": VERSION,
@@ -33,12 +33,12 @@ def current() -> dict[str, Any]:
 
 
 def frozen() -> dict[str, Any]:
-    """The formats as they were frozen."""
+    """Read the formats from schemas.json."""
     return dict(json.loads(FILE.read_text(encoding="utf-8")))
 
 
 def broken(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
-    """The incompatible changes: removed formats, fields removed without a new version, and lowered versions."""
+    """Yield the incompatible changes: removed formats, fields removed without a new version, and lowered versions."""
     for name, old in before["formats"].items():
         new = after["formats"].get(name)
         if new is None:
@@ -50,12 +50,12 @@ def broken(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]
 
 
 def as_text(schemas: Mapping[str, Any]) -> str:
-    """The file's text."""
+    """Return the content of schemas.json for these formats."""
     return json.dumps(schemas, indent=1) + "\n"
 
 
 def write() -> None:
-    """Freeze the formats as they are. Raises ConfigurationError where that breaks what is frozen."""
+    """Write the current formats to schemas.json. Raises ConfigurationError if a change is incompatible."""
     wrong = list(broken(frozen(), current())) if FILE.exists() else []
     if wrong:
         raise ConfigurationError(f"raise the version of the format first: {'; '.join(wrong)}")

@@ -12,16 +12,16 @@ from .scenario import Scenario
 
 OPTION = "--symmetry"
 MOST_RENAMED = 5
-"""The most processes for which all renamings are tried."""
+"""The maximum number of processes for which all permutations are tried."""
 
 
 def require_alike(
     calls: ModelCalls, bounds: Bounds, properties: tuple[str | UserProperty, ...], scenario: Scenario | None = None
 ) -> None:
-    """Raise UsageError if the question distinguishes processes, or if causal pasts do not identify states.
+    """Raise UsageError if the problem distinguishes processes, or if causal pasts do not identify states.
 
-    The search itself tests whether the model treats processes alike (`engine.process_symmetry`). A model whose
-    specification declares that it uses process numbers is refused here.
+    The search itself tests whether the model treats processes alike. A model whose TLA+ specification declares that it
+    uses process numbers is refused here.
     """
     model, own = calls.model, type(calls.model)
     require_local(properties, OPTION)

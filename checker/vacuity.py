@@ -1,4 +1,4 @@
-"""Vacuity checks on the result of any engine: unfinished scenarios, blocked senders and unreached sends."""
+"""Extra searches that qualify a verdict: can the scenario finish, can a sender block, is the bound on sends reached?"""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ OnProgress = Callable[[Progress], None] | None
 
 
 def require_finished_scenario(question: Question, result: Result, on_progress: OnProgress = None) -> Result:
-    """Return the result with each `holds` changed to `incomplete` if no run finishes the question's scenario."""
+    """Return the result with each `holds` changed to `incomplete` if no run finishes the problem's scenario."""
     if question.scenario is None or all(p.verdict != "holds" for p in result.properties):
         return result
     with question.calls.marks_apart(), _watch(question, result, None, on_progress) as watch:
@@ -39,7 +39,7 @@ def require_finished_scenario(question: Question, result: Result, on_progress: O
 
 
 def add_sending(question: Question, result: Result, on_progress: OnProgress = None) -> Result:
-    """Return the result with its field `sending`. That takes another search only if the model refused a send.
+    """Return the result with its field `sending` filled in. This needs another search only if the model refused a send.
 
     The result of a search that ended early is returned unchanged.
     """
@@ -59,7 +59,7 @@ def add_sending(question: Question, result: Result, on_progress: OnProgress = No
 
 
 def _watch(question: Question, result: Result, states: int | None, on_progress: OnProgress) -> Watch:
-    """Return a watch for the time and memory that the check has left."""
+    """Return a monitor for the time and memory that the check has left."""
     limits = question.limits or Limits()
     seconds = 0.0 if is_interrupt(result.stopped) else limits.seconds
     return Watch(replace(limits, states=states, seconds=seconds, spent=limits.spent + result.seconds), on_progress)

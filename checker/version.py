@@ -1,6 +1,6 @@
-"""The version of precede, which every result, trace and folder names as its maker."""
+"""The version of precede, which every result, trace and output folder records."""
 
 VERSION = "0.5.0"
-"""It rises with every change of what an answer means or says, so that an old answer can be told from a new one."""
+"""Raised whenever the meaning or content of a result changes, so that old results can be recognised."""
 
 TOOL = f"precede {VERSION}"

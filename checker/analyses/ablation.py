@@ -1,4 +1,8 @@
-"""Ablation: every labelled step of a model taken out, one at a time; what is each of them needed for?"""
+"""Ablation: removes each labelled step of a model in turn, and model-checks the rest to see what the step is for.
+
+Steps can be redundant with each other: removing one is harmless, but removing all is not. `add_joint_purposes` finds
+these.
+"""
 
 from __future__ import annotations
 
@@ -77,7 +81,7 @@ class StepTakenOut:
     """Why a search ended before the step's purposes were known."""
 
     def as_json(self, traces: dict[str, str]) -> dict[str, Any]:
-        """One entry of the document; `traces` has the files that were written, by property."""
+        """Return one entry of the JSON document; `traces` has the files that were written, by property."""
         return {
             "label": self.step.label,
             "statements": list(self.step.texts),
@@ -121,7 +125,7 @@ class Ablation:
         self.judged = properties
         self.measures_sizes = measures_sizes
         self.size: MeanSize | None = None
-        """The mean size of packets with all steps; None where it is not known."""
+        """The mean size of packets with all steps; None if it is not known."""
         if not self.steps:
             where = f"; those of {listed(self.bases)} stand in another file" if self.bases else ""
             raise UsageError(f"{calls.loaded.name} labels no statement of its own, so none can be taken out{where}")
@@ -129,7 +133,7 @@ class Ablation:
     def whole(self, on_progress: Callable[[Progress], None] | None = None) -> Result:
         """Explore the unchanged model. There is no time limit, because this first search may compile kernels.
 
-        Properties that it violates are not judged again. Raises UsageError if no property remains.
+        Properties that it violates are not checked again. Raises UsageError if no property remains.
         """
         limits = Limits(self.limits.states)
         result = self._explored(self.calls, on_progress, limits)
@@ -162,7 +166,7 @@ class Ablation:
             yield found
 
     def taken_out(self, step: LabelledStep, on_progress: Callable[[str, Progress], None] | None = None) -> StepTakenOut:
-        """What the model does without this step; `whole` must have been called before."""
+        """Check the model without this step. Call `run_baseline` first."""
         cut = without(self.module.source, self.module.file, step)
         left = "; ".join(cut.left)
         if not cut.taken:
@@ -206,7 +210,7 @@ class Ablation:
         )
 
     def _size(self, calls: ModelCalls, on_progress: Callable[[Progress], None] | None) -> tuple[MeanSize | None, str]:
-        """The mean size of packets without a step, and why it is not known, if it is not."""
+        """Return the mean packet size of an ablated model, or None and the reason."""
         try:
             size, stopped = mean_size(calls, self.bounds, self.limits, on_progress)
         except ModelError as error:
@@ -217,7 +221,7 @@ class Ablation:
         return None, Stopped(f"incomplete: {stopped}, while packets were measured", reason)
 
     def _calls(self, code: Any) -> ModelCalls:
-        """Calls of the model, rebuilt from the changed module `code`."""
+        """Rebuild the model from the changed module `code`, and return its call interface."""
         module = self.module
         try:
             changed = execute(code, Labels(), f"{module.name}__ablated", module.file, module.package)
@@ -233,14 +237,14 @@ class Ablation:
 
 
 def default_properties(calls: ModelCalls) -> tuple[str, ...]:
-    """The default properties: safety and Delivery, and also the others if the model claims them."""
+    """Return the default properties: safety and Delivery, and also the others if the model claims them."""
     claims = type(calls.model).claims
     more = tuple(p for p in ("NoNeedlessDelay", "Minimality", "TotalOrder", "SendProgress") if p in claims)
     return ("CausalOrder", "Integrity", "Delivery", *(p for p in more if p != "Minimality" or calls.has_facts()))
 
 
 def exit_code(whole: Result, found: list[StepTakenOut]) -> int:
-    """0 when everything was explored; 3 when a limit or Ctrl-C left something undecided."""
+    """Return 0 if everything was explored, and 3 if a limit or Ctrl-C left something undecided."""
     undecided = any(p.verdict == "incomplete" for p in whole.properties)
     return INCOMPLETE if undecided or not all(one.complete for one in found) else HOLDS
 
@@ -252,8 +256,8 @@ def as_json(
     notes: list[str],
     size: MeanSize | None = None,
 ) -> Any:
-    """The versioned JSON object of `precede ablate`; `traces` has the files written, by label and property, and `size`
-    is that of packets with all steps."""
+    """Return the versioned JSON object of `precede ablate`. `traces` has the files written, by label and property;
+    `size` is the mean packet size with all steps."""
     return ABLATION.document(
         model=whole.model,
         readings=whole.readings,

@@ -1,4 +1,8 @@
-"""Which algorithm needs which assumption: every model under every switch, explored at a small bound."""
+"""Computes the table of which algorithm needs which assumption about the network, by model checking at a small bound.
+
+A *switch* changes one assumption: the channel order, self-addressed messages, or a fault. A *cell* is the verdict for
+one model under one switch.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,7 @@ from ..vacuity import add_sending
 from ..version import TOOL
 
 KEPT = Path(__file__).parents[1] / "assumptions.json"
-"""The computed table of all built-in models."""
+"""The file with the computed table of all built-in models."""
 
 JUDGED = ("CausalOrder", "Delivery", "Integrity")
 PROCESSES = 3
@@ -93,13 +97,13 @@ class Cell:
     note: str = ""
 
     def text(self) -> str:
-        """The cell as it is printed."""
+        """Format the cell for the printed table."""
         if self.property is None:
             return {"not applicable": "n/a"}.get(self.verdict, self.verdict)
         return f"{SHORT[self.property]} {self.trace_length}{'*' if self.loop else ''}"
 
     def as_json(self) -> dict[str, Any]:
-        """The cell as a JSON object."""
+        """Return the cell as a JSON object."""
         return vars(self) | {"bound": self.bound.as_json()}
 
 
@@ -111,40 +115,40 @@ class Table:
     tool: str = TOOL
 
     def put(self, cells: Iterable[Cell]) -> None:
-        """Add cells; one of the same model and switch is replaced."""
+        """Add cells, replacing any with the same model and switch."""
         self.cells |= {(cell.model, cell.switch): cell for cell in cells}
 
     def of(self, model: str) -> dict[str, Cell]:
-        """The cells of one model, by switch."""
+        """Return the cells of one model, by switch."""
         return {switch: self.cells[model, switch] for switch in SWITCHES if (model, switch) in self.cells}
 
     @property
     def models(self) -> list[str]:
-        """Built-in models as the catalog has them, then others."""
+        """The built-in models in catalog order, then the others."""
         present = dict.fromkeys(model for model, _ in self.cells)
         return [*(name for name in CATALOG if name in present), *(name for name in present if name not in CATALOG)]
 
     def ordered(self) -> list[Cell]:
-        """All cells, row by row."""
+        """Return all cells, row by row."""
         return [cell for model in self.models for cell in self.of(model).values()]
 
     def differences(self, other: Table) -> list[str]:
-        """The cells, as "model switch", that differ in `other` or are missing there. See also `strange_to`."""
+        """Return the cells, as "model switch", that differ in `other` or are missing; see `find_unlisted_models`."""
         strange = self.strange_to(other)
         compared = [c for c in self.ordered() if c.model not in strange]
         return [f"{c.model} {c.switch}" for c in compared if other.cells.get((c.model, c.switch)) != c]
 
     def strange_to(self, other: Table) -> list[str]:
-        """The user's own models for which `other` has no cells. They are not compared."""
+        """Return the user's own models for which `other` has no cells. They are not compared."""
         return [model for model in self.models if model not in CATALOG and not other.of(model)]
 
     def as_json(self, differences: list[str] | None = None) -> dict[str, Any]:
-        """The table as a JSON object; `differences` where it was compared with the kept one."""
+        """Return the table as a JSON object, with its `differences` from the stored table if it was compared."""
         cells = [cell.as_json() for cell in self.ordered()]
         return ASSUMPTIONS.document(tool=self.tool, most_states=MOST_STATES, differences=differences, cells=cells)
 
     def as_text(self) -> str:
-        """The JSON with one cell on a line, so that a changed cell is a changed line."""
+        """Return the JSON text with one cell on each line, so that a changed cell is a changed line."""
         document = self.as_json()
         cells = ",\n".join(f"  {json.dumps(cell)}" for cell in document.pop("cells"))
         head = json.dumps(document, indent=1).removesuffix("\n}")
@@ -152,7 +156,7 @@ class Table:
 
 
 def read_table(path: Path) -> Table:
-    """The table in a file. Raises EnvironmentProblem where it is no table of this version."""
+    """Read a table from a file. Raises EnvironmentProblem if it is damaged or has another format version."""
     table = Table()
     try:
         document = json.loads(read_bytes(path, "table", LARGEST_FILE))
@@ -174,7 +178,7 @@ def _cell(entry: Mapping[str, Any]) -> Cell:
 
 
 def bound_of(model: Model, switch: str, sends: int | None = None) -> Bounds:
-    """The bound of a cell: `sends`, or what is the default for the model and the switch."""
+    """Return the bounds of a cell. `sends` overrides the default for the model and the switch."""
     changed = SWITCHES[switch]
     few = "channel" in changed or (model.load == "unicast" and "self_addressed" in changed)
     default = SENDS if few else FEWER
@@ -185,7 +189,7 @@ def bound_of(model: Model, switch: str, sends: int | None = None) -> Bounds:
 def compute(
     spec: str, sends: int | None = None, on_progress: Callable[[str, Progress], None] | None = None
 ) -> Iterator[Cell]:
-    """The cells of one model, one for each switch. Raises KeyboardInterrupt at Ctrl-C, and what `explore` raises."""
+    """Yield one model's cell for each switch. Raises KeyboardInterrupt on Ctrl-C, and the errors of `explore`."""
     loaded = load_model(spec)
     for switch in SWITCHES:
         bound = bound_of(loaded.model, switch, sends)
@@ -225,7 +229,7 @@ def _explored(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progres
 
 
 def cell_of(model: str, switch: str, result: Result) -> Cell:
-    """What an exploration says about its cell."""
+    """Summarise the result of an exploration as a cell."""
     bound = result.bounds
     violated = [p for p in result.properties if p.verdict == "violated"]
     if not violated:
@@ -245,7 +249,7 @@ def cell_of(model: str, switch: str, result: Result) -> Cell:
 
 
 def table_lines(table: Table) -> list[Text]:
-    """The table for people: a line for each model, then the legend."""
+    """Format the table for the terminal: a line for each model, then the legend."""
     rows: list[list[str | Text]] = [["", "made for", "sends", *HEADS]]
     for model in table.models:
         cells = table.of(model)

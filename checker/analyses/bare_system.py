@@ -1,4 +1,7 @@
-"""Processes and channels without causal pasts or faults: a small state space for questions that are only about time."""
+"""A model's transition system without causal pasts or faults: a small state space for measuring sender starvation.
+
+It consists of the processes and channels alone. States and packets are interned, and model calls are cached.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ from ..run.rendezvous import combine_receipts
 
 
 class InTransit(NamedTuple):
-    """A packet, by its index in `BareSystem.packets`. `is_old` is a mark for the caller; new packets do not have it."""
+    """A packet, by its index in `TransitionSystem.packets`. The caller may set `is_old`; new packets lack it."""
 
     sender: int
     to: int
@@ -43,7 +46,7 @@ BareEvent = SendEvent | InternalEvent | JointEvent | Receipt
 
 
 class Effect(NamedTuple):
-    """A step of one process: its new state, what it transmits, and the messages that it transmits or delivers."""
+    """A step of one process: its new state, its packets, and the messages that it transmits or delivers."""
 
     state: int
     packets: tuple[InTransit, ...]
@@ -59,7 +62,7 @@ class Move(NamedTuple):
 
 
 class BareSystem:
-    """The moves of a model. Each distinct call of the model is made once."""
+    """Enumerates the transitions of a model, making each distinct model call once."""
 
     def __init__(self, calls: ModelCalls) -> None:
         self.calls = calls
@@ -75,11 +78,11 @@ class BareSystem:
         self._together = cache(lambda states: calls.joint(tuple(self.states[state] for state in states)))
 
     def start(self) -> World:
-        """The initial state."""
+        """Return the initial state."""
         return World(tuple(self._state_index(self.calls.start(p)) for p in self.processes), (0,) * len(self.processes))
 
     def sends(self, world: World, p: int, dests: frozenset[int]) -> Iterator[Move]:
-        """The ways in which p can send to `dests` now, whatever the bound on sends says."""
+        """Yield the transitions in which p sends to `dests`, ignoring the bound on sends."""
         number = world.sent[p - 1] + 1
         world = world._replace(sent=(*world.sent[: p - 1], number, *world.sent[p:]))
         sends = [
@@ -90,7 +93,7 @@ class BareSystem:
             yield Move(SendEvent(p, dests, alternative), move.after, move.messages)
 
     def _met(self, send: Effect) -> list[InTransit]:
-        """The packets that are received within the send."""
+        """Return the packets that are received within the send; only a rendezvous has any."""
         met = send.packets if self._rule == "rendezvous" else ()
         return sorted((t for t in met if isinstance(self.packets[t.packet], Packet)), key=lambda t: t.to)
 
@@ -99,7 +102,7 @@ class BareSystem:
         return [move._replace(after=self._after(move.after, transit.to, effect, transit)) for effect in effects]
 
     def receivable(self, world: World) -> Iterator[InTransit]:
-        """The packets that both the model and the channel allow to be received now."""
+        """Yield the packets that both the model and the channel allow to be received now."""
         closed = None
         for transit in world.network:
             if transit[:2] != closed:
@@ -110,12 +113,12 @@ class BareSystem:
                     closed = transit[:2]
 
     def active(self, world: World) -> frozenset[int]:
-        """The processes that can take a step by themselves, and 0 if a joint step is possible."""
+        """Return the processes that can take an internal step, and 0 if a joint step is enabled."""
         alone = frozenset(p for p, state in enumerate(world.states, 1) if self._by_itself(p, state))
         return alone | {0} if self._together(world.states) else alone
 
     def moves(self, world: World, senders: Iterable[int]) -> Iterator[Move]:
-        """All receipts, internal and joint steps, and all sends of the `senders`."""
+        """Yield all receipts, internal and joint steps, and all sends of the `senders`."""
         for transit in self.receivable(world):
             for alternative, effect in enumerate(self._on_packet(world.states[transit.to - 1], transit.packet)):
                 after = self._after(world, transit.to, effect, transit)
@@ -130,7 +133,7 @@ class BareSystem:
                 yield from self.sends(world, p, dests)
 
     def schedule(self, events: Iterable[BareEvent], run: Run) -> Schedule:
-        """Take the events in a fresh `run`, and return them in the form that traces have."""
+        """Execute the events in a fresh `run`, and return them as a schedule for a trace."""
         schedule: list[Event] = []
         for event in events:
             if isinstance(event, Receipt):

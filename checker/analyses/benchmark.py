@@ -1,4 +1,4 @@
-"""The benchmark: precede, TLC and SPIN answer the same question, each timed from start to exit."""
+"""`precede bench`: times precede, TLC and SPIN on the same verification problem, each as a whole process."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ SMALLEST = Bounds(processes=2, sends=1)
 
 @dataclass(frozen=True)
 class Measurement:
-    """One whole process that explored one model.
+    """The measurement of one process that explored one model.
 
-    `seconds` is wall-clock time from start to exit of the process; `peak_memory_bytes` its largest resident set; None
-    where it was not measured. `bytes_per_state` counts the peak above that of the same command at `SMALLEST`.
+    `seconds` is wall-clock time from start to exit. `peak_memory_bytes` is the largest resident set, or None if not
+    measured. `bytes_per_state` counts only the peak above that of the same command at `BASELINE_BOUNDS`.
     `compile_seconds` is the time to build SPIN's verifier, which is not part of `seconds`.
     """
 
@@ -49,7 +49,7 @@ class Measurement:
 
 
 class ChildFailed(PrecedeError):
-    """A measured process that gave no result: `str(error)` is its own error line, `exit_code` its exit code."""
+    """A measured process gave no result. The message is its last error line, and `exit_code` its exit code."""
 
     def __init__(self, line: str, exit_code: int) -> None:
         super().__init__(line)
@@ -57,7 +57,7 @@ class ChildFailed(PrecedeError):
 
 
 class Child(NamedTuple):
-    """A finished child process: what it printed as JSON, its wall-clock seconds and its peak memory in bytes."""
+    """A finished child process: its JSON output, its wall-clock seconds and its peak memory in bytes."""
 
     answer: dict[str, Any]
     seconds: float
@@ -65,7 +65,7 @@ class Child(NamedTuple):
 
 
 def machine() -> dict[str, Any]:
-    """What the benchmark runs on, for the reader of its numbers."""
+    """Describe the processor, system and software versions on which the benchmark runs."""
     cpu = platform.processor() or platform.machine()
     cpuinfo = Path("/proc/cpuinfo")
     if cpuinfo.exists():
@@ -84,17 +84,17 @@ def machine() -> dict[str, Any]:
 
 
 def check_command(model: str, bounds: Bounds, engine: str = "states") -> list[str]:
-    """The command line that is measured."""
+    """Build the `precede check` command line to measure."""
     command = [sys.executable, "-m", "precede.checker.cli", "check", model, "--engine", engine]
     command += ["--processes", str(bounds.processes), "--sends", str(bounds.sends), "--dests", bounds.dests]
     return [*command, "--channel", bounds.channel, "--json", "-"]
 
 
 def run_child(command: Sequence[str], complete: bool = True) -> Child:
-    """Run a command that prints a result as JSON; a run that had to compile kernels is not measured, and done again.
+    """Run a command that prints a result as JSON. If it had to compile kernels, measure a second run instead.
 
-    Raises ChildFailed where the command prints no result. Where it is to be `complete`, raises UsageError if a property
-    is violated, and EnvironmentProblem if it explores less than the bound.
+    Raises ChildFailed if the command prints no result. With `complete`, raises UsageError if a property is violated,
+    and EnvironmentProblem if the command explores less than the bound.
     """
     from ..engine.compiled import kept_kernels
 
@@ -144,7 +144,7 @@ def measure_precede(model: str, bounds: Bounds) -> Measurement:
 def measure_tlc(
     model: str, bounds: Bounds, workers: int, on_progress: Callable[[Any], None] | None = None
 ) -> Measurement:
-    """Measure TLC's process on the model's specification, judging the same properties."""
+    """Measure TLC on the model's specification, checking the same properties as precede."""
     from ..loading import load_model
     from ..properties import select_properties
     from ..tlc import run_tlc
@@ -161,13 +161,13 @@ def measure_tlc(
 
 
 def as_json(measurements: Sequence[Measurement], bounds: Bounds) -> dict[str, Any]:
-    """The benchmark as a JSON object."""
+    """Return the benchmark as a JSON object."""
     rows = [asdict(m) | {"states_per_second": round(m.states_per_second)} for m in measurements]
     return BENCH.document(machine=machine(), bounds=bounds.as_json(), measurements=rows)
 
 
 def table(measurements: Sequence[Measurement]) -> list[list[str]]:
-    """The rows that `precede bench` prints; `times TLC` compares distinct states per second of whole processes."""
+    """Return the rows that `precede bench` prints; `times TLC` is the ratio of distinct states per second."""
     rates = {(m.model, m.tool.split()[0]): m.states_per_second for m in measurements if m.tool != "precede"}
     peers = list(dict.fromkeys(peer for _, peer in rates))
     times = [f"times {peer}" for peer in peers]

@@ -1,4 +1,8 @@
-"""How two algorithms compare over all runs that both allow (`side_by_side`): deliveries, facts, sizes."""
+"""Compares two algorithms over all runs that both allow: their deliveries, stored information and packet sizes.
+
+The engine explores their product (`product_model`); the two algorithms are the *sides* "a" and "b". A *fact* is a
+model's assertion that a message must still reach a destination. A *copy* is a packet to one destination.
+"""
 
 from __future__ import annotations
 
@@ -49,13 +53,13 @@ class Compared:
     equal: int | None
     means: tuple[float, float] | None
     more: dict[str, Difference]
-    """Side -> where it has more: a fact that the other lacks, or a larger size."""
+    """For each side, the cases in which it has more: a fact that the other lacks, or a larger size."""
 
 
 @dataclass(frozen=True)
 class Comparison:
-    """How two algorithms compare at a bound. `copies` counts the distinct packets (told apart by the past before their
-    sends) in joint runs."""
+    """The comparison of two algorithms at a bound. `copies` counts the distinct packets in joint runs; packets with
+    different causal pasts count separately."""
 
     calls: ModelCalls
     """Calls of the combined model, for recording traces."""
@@ -72,7 +76,7 @@ class Comparison:
     stopped: str | None
     seconds: float
     delivers: bool = True
-    """Whether a message was delivered in any of the runs, by one of the two or both."""
+    """Whether either algorithm delivered a message in any run."""
 
     @property
     def complete(self) -> bool:
@@ -80,13 +84,13 @@ class Comparison:
         return self.stopped is None
 
     def differences(self) -> list[tuple[str, str, Difference]]:
-        """(deliveries or a key of `compared`, the side that has more, where), only where there is a run to show."""
+        """Return (measure or "deliveries", side that has more, difference) for each difference with a run."""
         found = [(DELIVERIES, side, self.takes[side]) for side in SIDES]
         found += [(what, side, c.more[side]) for what, c in self.compared.items() if c for side in SIDES]
         return [entry for entry in found if entry[2].schedule is not None]
 
     def first_difference(self) -> tuple[str, str, Difference] | None:
-        """The most important difference: deliveries before facts before sizes, and then the shorter run."""
+        """Return the most important difference: deliveries before facts before sizes, then the shorter run."""
         found = self.differences()
         same_kind = [entry for entry in found if entry[0] == found[0][0]]
         return min(same_kind, key=lambda entry: len(entry[2].schedule or ()), default=None)
@@ -100,9 +104,9 @@ def compare(
     limits: Limits | None = None,
     on_progress: Callable[[Progress], None] | None = None,
 ) -> Comparison:
-    """Explore all joint runs of both within the bounds, and compare deliveries, facts and sizes.
+    """Explore all joint runs of two models within the bounds, and compare deliveries, facts and sizes.
 
-    Raises UsageError where the two cannot be run side by side, ModelError when one of them fails.
+    Raises UsageError if the two cannot run side by side, and ModelError if one of them fails.
     """
     _require_comparable(a, b, bounds)
     calls = joint_calls(a, b, bounds)
@@ -126,7 +130,7 @@ def common_channel(*models: LoadedModel) -> str:
 
 
 def joint_calls(a: LoadedModel, b: LoadedModel, bounds: Bounds) -> ModelCalls:
-    """Calls of both models side by side."""
+    """Return the call interface of the product of both models."""
     model = SideBySide(ModelCalls(a, bounds), ModelCalls(b, bounds))
     return ModelCalls(LoadedModel(f"{a.name} and {b.name}", model, {}, a.built_in and b.built_in), bounds)
 
@@ -189,7 +193,7 @@ class Recorder:
         self._known: dict[tuple[str, Any], Both | None] = {}
 
     def properties(self) -> tuple[UserProperty, ...]:
-        """Two recording properties, which always hold so that the search completes, and one for each difference."""
+        """Return two recording properties, which always hold, and one that fails for each kind of difference."""
         copies, states, steps = (frozenset({name}) for name in ("packet", "state", "after"))
         found = [
             UserProperty("every copy", "packet", copies, self._record_copy, for_each_past=True),
@@ -205,7 +209,7 @@ class Recorder:
         return tuple(found)
 
     def values(self, what: str, of: Packet | Both) -> Both | None:
-        """Both algorithms' values of a measure for a copy or a state; None if one does not define it."""
+        """Return both algorithms' values of a measure for a copy or a state; None if one does not define it."""
         if not self.tallies[what].known:
             return None
         if (what, of) not in self._known:
@@ -246,7 +250,7 @@ class Recorder:
         return judge
 
     def comparison(self, result: Result) -> Comparison:
-        """The comparison, after the exploration has ended with `result`."""
+        """Build the comparison after the exploration has ended with `result`."""
         runs = {p.name: p.witness.schedule for p in result.properties if p.witness}
         return Comparison(
             calls=self.calls,
@@ -278,7 +282,7 @@ class Recorder:
         return Difference(cases, schedule, "" if schedule is None else self._explained(what, side, schedule))
 
     def _explained(self, what: str, side: str, schedule: Schedule) -> str:
-        """The difference at the end of the run, in words."""
+        """Describe the difference at the end of the run."""
         run = Run(self.calls, self.calls.bounds)
         taken = [run.apply(event) for event in schedule][-1]
         mine, other = self._names(side)
@@ -298,7 +302,7 @@ class Recorder:
         return f"{where} has {more} {what} in {mine}, {less} in {other}"
 
     def _names(self, side: str) -> tuple[str, str]:
-        """What to call this side and the other."""
+        """Return the display names of this side and of the other."""
         names = {s: calls.loaded.name for s, calls in self.sides.items()}
         if names["a"] == names["b"]:
             names = {s: f"{name} ({s.upper()})" for s, name in names.items()}
@@ -306,12 +310,12 @@ class Recorder:
 
 
 def ordered(values: Both, side: str) -> tuple[Any, Any]:
-    """The value of this side, and that of the other."""
+    """Return the value of this side, and that of the other."""
     return (values.a, values.b) if side == "a" else (values.b, values.a)
 
 
 def has_more(values: Both | None, side: str) -> bool:
-    """Whether this side has a fact that the other lacks, or the larger size."""
+    """Return whether this side has a fact that the other lacks, or the larger size."""
     if values is None:
         return False
     mine, other = ordered(values, side)

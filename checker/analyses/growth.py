@@ -1,6 +1,6 @@
-"""Measures how state counts and running times grow with the bound, for histories, global states and TLC.
+"""`precede growth`: measures how state counts and running times grow with the bound on sends, for each engine.
 
-Each measurement runs in a process of its own.
+The engines are histories, explicit states and TLC. Each measurement runs in a process of its own.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ ENGINES = ("histories", "histories by symmetry", "states", "tlc")
 
 @dataclass(frozen=True)
 class Row:
-    """One engine at one bound. `objects` are local states for histories, global states for the others; `steps` the
-    pairs that can meet, or transitions; of a search that was stopped, those so far.
+    """The measurement of one engine at one bound. `objects` counts local states for histories, else global states;
+    `steps` counts compatible pairs, or transitions. A stopped search has the counts so far.
 
-    `verdict` is that of the check, "not applicable" where the engine does not take the question, or "failed" where it
-    gave no result. `note` says why an engine did not explore the whole bound; None where it did. `exit_code` is not 0
-    where there is no result: it is that of the check. `explored`: the search came to the end of the bound.
+    `verdict` is that of the check, "not applicable" if the engine does not support the problem, or "failed" if it gave
+    no result; `exit_code` is then the check's, and not 0. `note` says why the engine did not explore the whole bound,
+    or is None. `explored` says that it did.
     """
 
     sends: int
@@ -79,7 +79,7 @@ def grow(
 
 
 def _of_rounds(rows: Sequence[Row]) -> Row:
-    """The row of all rounds: the median of the seconds, and the most memory."""
+    """Combine the rows of all rounds: the median of the seconds, and the maximum of the memory."""
     seconds = round(median(row.seconds for row in rows if row.seconds is not None), 2)
     memory = max((row.peak_memory_bytes for row in rows if row.peak_memory_bytes is not None), default=None)
     return replace(rows[-1], seconds=seconds, peak_memory_bytes=memory)
@@ -109,7 +109,7 @@ def _measure(model: str, readings: Sequence[str], bounds: Bounds, engine: str, s
 
 
 def check_command(model: str, readings: Sequence[str], bounds: Bounds, engine: str, seconds: float) -> list[str]:
-    """The command that is measured."""
+    """Build the `precede check` command line to measure."""
     command = [*benchmark.check_command(model, bounds, engine.split()[0]), "--time-limit", f"{seconds:g}"]
     if engine.endswith("symmetry"):
         command.append("--symmetry")
@@ -134,8 +134,8 @@ def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: f
 
 
 def table(rows: Sequence[Row]) -> list[list[str]]:
-    """The rows that `precede growth` prints; `growth` is the ratio of objects to those with one send less, and `factor`
-    how many times as fast an engine is as the state engine."""
+    """Return the rows that `precede growth` prints. `growth` is the ratio of objects to those with one send less, and
+    `factor` is the speed-up over the explicit-state engine."""
     objects = {(row.sends, row.engine): row.objects for row in rows}
     by_states = {row.sends: row.seconds for row in rows if row.engine == "states" and row.is_measured}
     lines = [["sends", "engine", "verdict", "objects", "growth", "steps", "time", "factor", "peak memory"]]
@@ -159,7 +159,7 @@ def table(rows: Sequence[Row]) -> list[list[str]]:
 def as_json(
     model: str, readings: Sequence[str], bounds: Bounds, rows: Sequence[Row], rounds: int = 1
 ) -> dict[str, Any]:
-    """The versioned JSON object of `precede growth --json`."""
+    """Return the versioned JSON object of `precede growth --json`."""
     return GROWTH.document(
         machine=machine(),
         model=model,

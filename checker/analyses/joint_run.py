@@ -1,9 +1,8 @@
-"""Two algorithms in the same schedules: one run drives both, and every copy carries the control information of both.
+"""The product of two algorithms: one run drives both, and every packet carries the control information of both.
 
-A schedule is joint when both algorithms allow it: both send, and both let the packet be received. Where only one of
-them takes a packet, the joint run has a last step at that process, `Parted`, which records who takes it. The process
-then does nothing more, so whatever happens elsewhere afterwards can happen without that step too, and everything that
-is compared lies on joint schedules.
+A schedule is *joint* if both algorithms allow it: both send, and both accept each packet. If only one accepts a packet,
+the process takes a last step into a `Diverged` state, which records which one. The process then does nothing more. So
+any later step elsewhere could also happen without that step, and everything that is compared lies on joint schedules.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ class Both(NamedTuple):
 
 
 class Parted(NamedTuple):
-    """A process at which only one algorithm, `taken_by`, accepted `packet`; the other makes it wait."""
+    """The state of a process at which only the algorithm `taken_by` accepted `packet`; the other made it wait."""
 
     taken_by: str
     before: Both
@@ -35,7 +34,7 @@ class Parted(NamedTuple):
 
 @dataclass(frozen=True)
 class SideBySide(Model):
-    """Two direct algorithms that take the same steps."""
+    """Two direct algorithms (without buffers, relays or signals) that run in lockstep."""
 
     title = "two algorithms side by side"
     claims: ClassVar[tuple[str, ...]] = ("CausalOrder",)
@@ -44,11 +43,11 @@ class SideBySide(Model):
     b: ModelCalls
 
     def start(self, me: int, processes: int) -> State:
-        """Both initial states."""
+        """Return the pair of initial states."""
         return Both(self.a.start(me), self.b.start(me))
 
     def send(self, state: Both | Parted, message: Message) -> list[Step]:
-        """Both send, in every combination of their alternatives; each copy carries what both attach."""
+        """Let both send, in every combination of their alternatives; each packet carries both control values."""
         if isinstance(state, Parted):
             return []
         steps = []
@@ -60,7 +59,7 @@ class SideBySide(Model):
         return steps
 
     def receive(self, state: Both | Parted, packet: Packet) -> list[Step]:
-        """Both take the packet; or one does, and the process stops."""
+        """Let both receive the packet. If only one accepts it, the process diverges and stops."""
         if isinstance(state, Parted):
             return []
         a = self.a.receive(state.a, part(packet, "a"))
@@ -74,5 +73,5 @@ class SideBySide(Model):
 
 
 def part(packet: Packet, side: str) -> Packet:
-    """The packet as algorithm `side` sees it."""
+    """Return the packet as algorithm `side` sees it."""
     return packet._replace(control=getattr(packet.control, side))

@@ -55,7 +55,7 @@ def with_others(
 
 
 def merged(steps: Sequence[LabelledStep]) -> LabelledStep:
-    """Several steps as one."""
+    """Combine several labelled steps into one."""
     return LabelledStep(
         " and ".join(step.label for step in steps),
         tuple(statement for step in steps for statement in step.statements),
@@ -72,7 +72,7 @@ def _is_missed(one: StepTakenOut) -> bool:
 
 
 def _mends(purpose: str, put_back: StepTakenOut, all_out: StepTakenOut) -> bool:
-    """Whether putting one step back restores `purpose`, which fails when all are removed."""
+    """Return whether putting one step back restores `purpose`, which fails when all are removed."""
     if put_back.needed_for is None or not put_back.complete:
         return False
     if purpose == SIZE and put_back.size is not None and all_out.size is not None:

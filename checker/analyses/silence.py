@@ -1,11 +1,11 @@
-"""Liveness of sending: how long can a process that wants to send be kept silent while the others go on sending?
+"""Measures and reports sender starvation: how long a process that wants to send must wait while others keep sending.
 
-A silence begins when a process wants to send a message, and ends when the first packet with that message leaves.
-If the model refuses the send, the process tries again after every step.
+A *silence* begins when a process wants to send a message, and ends when the first packet with that message leaves. If
+the model refuses the send, the process tries again after every step.
 
 Asynchronous runs have no clock, so a silence is measured in rounds. A round ends when none of the packets that were in
-transit at its start can be received any more, and each process that could take a step by itself throughout has taken
-one. A run with infinitely many rounds is fair. The search goes round by round, through all schedules.
+transit at its start can be received any more, and each process with a continuously enabled internal step has taken one.
+A run with infinitely many rounds is fair. The search goes round by round, through all schedules.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ MOST_LATER_SENDS = 100
 
 @dataclass
 class Silence:
-    """`rounds[k]`: the longest silence during which the others send at most k messages; `inf` if it need never end.
+    """The longest silences. `rounds[k]` is the length if the others send at most k messages; `inf` if endless.
 
     If the search was `stopped`, these are lower bounds. `trace` is a run into the last round of a longest silence, or
     the beginning of an endless one. In it, the sender of `message` wants to send it after `begins` steps.
@@ -62,8 +62,8 @@ class Silence:
 
 
 class Silent(NamedTuple):
-    """A state in which `message` has not left. later: the others' sends during the silence; owing: the processes (0
-    for all jointly) that must still take a step of their own in this round."""
+    """A system state (`world`) in which `message` has not left. `later` counts the others' sends in the silence.
+    `owing` has the processes that must still take an internal step in this round (0 for a joint step)."""
 
     world: World
     message: Message
@@ -81,10 +81,10 @@ class Path(NamedTuple):
 def measure_silence(
     calls: ModelCalls, later: int, limits: Limits | None = None, on_progress: Callable[[Progress], None] | None = None
 ) -> Silence:
-    """The longest silences that begin after at most `calls.bounds.sends` sends, with 0 to `later` sends during them.
+    """Find the longest silences that begin after at most `calls.bounds.sends` sends, with 0 to `later` sends in them.
 
-    Faults and the bound on the sends of one process are ignored. Raises ModelError when the model fails, and
-    UsageError if `later` is out of range.
+    Ignores faults and the bound on the sends of one process. Raises ModelError if the model fails, and UsageError if
+    `later` is out of range.
     """
     if later not in range(MOST_LATER_SENDS + 1):
         raise UsageError(f"--silence {later!r}: give a number of further sends from 0 to {MOST_LATER_SENDS}")
@@ -128,7 +128,7 @@ class _Search:
         self.found.rounds[state.later :] = [max(rounds, known) for known in self.found.rounds[state.later :]]
 
     def first_states(self) -> Iterator[tuple[Silent, Path]]:
-        """Every reachable state, with every message that a process cannot transmit there at once."""
+        """Yield every reachable state, with every message that a process cannot transmit there at once."""
         paths: dict[World, Path | None] = {self.system.start(): None}
         queue = deque(paths)
         while queue:
@@ -145,7 +145,7 @@ class _Search:
                     queue.append(move.after)
 
     def next_round(self, paths: dict[Silent, Path]) -> dict[Silent, Path]:
-        """From the states at the start of one round to those at the start of the next."""
+        """Explore one round from its start states, and return the start states of the next."""
         queue = deque(paths)
         following: dict[Silent, Path] = {}
         while queue:
@@ -174,7 +174,7 @@ class _Search:
         return Silent(move.after, state.message, state.later + isinstance(move.event, SendEvent), owing)
 
     def after_attempt(self, state: Silent, path: Path) -> list[tuple[Silent, Path]]:
-        """The process sends its message if it has not yet and may. Returns the outcomes in which it stays silent."""
+        """Send the message if that is still due and possible; return the outcomes in which no packet of it leaves."""
         p, number, dests = state.message
         sends = list(self.system.sends(state.world, p, dests)) if state.world.sent[p - 1] < number else []
         if not sends:

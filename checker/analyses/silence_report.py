@@ -18,7 +18,7 @@ from .silence import Silence
 
 
 def conclusion(found: Silence) -> str:
-    """The result in one sentence."""
+    """Summarise the result in one sentence."""
     if found.is_endless:
         return "a process can stay silent for ever"
     if found.stopped:

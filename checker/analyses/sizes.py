@@ -1,4 +1,7 @@
-"""How large the control information is: over every packet and signal that is in transit in some run at a bound."""
+"""`precede sizes`: measures and reports the size of control information over all packets and signals within a bound.
+
+A model gives sizes in two *measures*: bytes, and the abstract units of its paper.
+"""
 
 from __future__ import annotations
 
@@ -23,12 +26,12 @@ from ..run import Run
 
 OnProgress = Callable[[Progress], None] | None
 NO_SIZE = "no size given"
-"""What a report says of a measure that the model does not define."""
+"""The report's text for a measure that the model does not define."""
 
 
 @dataclass(frozen=True)
 class Spread:
-    """Smallest, mean and largest of the sizes of `count` objects."""
+    """The minimum, mean and maximum of the sizes of `count` objects."""
 
     count: int
     smallest: int
@@ -38,7 +41,7 @@ class Spread:
 
 @dataclass(frozen=True)
 class Measured:
-    """The distinct packets or signals that were in transit; `units` and `bytes` are None where no size is given."""
+    """The sizes of the distinct packets or signals; `units` or `bytes` is None if the model does not define it."""
 
     count: int
     units: Spread | None
@@ -50,7 +53,7 @@ class Largest:
     """A shortest run to a packet of the largest size: the copy of `message` that its last step transmits to `to`."""
 
     measure: str
-    """bytes, or units where the model gives no bytes."""
+    """The string "bytes", or "units" if the model defines no size in bytes."""
     size: int
     message: MessageId
     to: int
@@ -82,9 +85,9 @@ class Sizes:
 def measure_sizes(
     calls: ModelCalls, bounds: Bounds, *, limits: Limits | None = None, on_progress: OnProgress = None
 ) -> Sizes:
-    """Explore every run within the bounds and measure each distinct packet once, with the past before its send.
+    """Explore every run within the bounds, and measure each distinct pair of a packet and its causal past once.
 
-    Limits and Ctrl-C end in sizes that are incomplete. Raises ModelError when the model fails.
+    After a limit or Ctrl-C the result is incomplete. Raises ModelError if the model fails.
     """
     limits = limits or Limits()
     found = copies_in_transit(calls, bounds, limits, on_progress)
@@ -103,7 +106,7 @@ class MeanSize(NamedTuple):
     bytes: float | None
 
     def is_larger_than(self, other: MeanSize) -> bool:
-        """Whether packets are larger by one of the measures."""
+        """Return whether packets are larger by one of the measures."""
         return any(a is not None and b is not None and a > b for a, b in zip(self, other, strict=True))
 
     @property
@@ -115,7 +118,7 @@ class MeanSize(NamedTuple):
 def mean_size(
     calls: ModelCalls, bounds: Bounds, limits: Limits, on_progress: OnProgress = None
 ) -> tuple[MeanSize, str | None]:
-    """The mean packet size over all runs within the bounds, and why the search stopped early, or None.
+    """Return the mean packet size over all runs within the bounds, and why the search stopped early, or None.
 
     Packets with different causal pasts count separately. Raises ModelError if the model fails.
     """
@@ -127,7 +130,7 @@ def mean_size(
 
 
 def as_json(sizes: Sizes) -> dict[str, Any]:
-    """The sizes alone, as they appear in the document of the command."""
+    """Return the size statistics of packets and signals, for the JSON document."""
     return {"packets": asdict(sizes.packets), "signals": asdict(sizes.signals)}
 
 
@@ -137,7 +140,7 @@ def _measured(model: Model, counts: list[tuple[Any, int]]) -> Measured:
 
 
 def _spread(model: Model, measure: str, counts: list[tuple[Any, int]]) -> Spread | None:
-    """The spread of one measure; None where the model does not have it, or there is nothing to measure."""
+    """Return the statistics of one measure; None if the model lacks it or there is nothing to measure."""
     sizes: Counter[int] = Counter()
     for copy, count in counts:
         size = size_of(model, measure, copy)
@@ -153,7 +156,7 @@ def _spread(model: Model, measure: str, counts: list[tuple[Any, int]]) -> Spread
 def _largest(
     calls: ModelCalls, bounds: Bounds, packets: Measured, limits: Limits, on_progress: OnProgress
 ) -> Largest | None:
-    """A second search, which stops at the first packet of the largest size."""
+    """Find a shortest run to a packet of the largest size, by a second search."""
     measure = "bytes" if packets.bytes else "units"
     spread = packets.bytes or packets.units
     if spread is None:

@@ -69,18 +69,18 @@ class SizesReport:
 
 
 def run_to_largest(question: Question, measured: Sizes) -> Trace | None:
-    """A shortest run to a largest packet; None if nothing was measured."""
+    """Return a shortest run to a largest packet; None if nothing was measured."""
     worst = measured.largest
     return record(question.calls, question.bounds, worst.schedule, source="precede sizes") if worst else None
 
 
 def remarks(question: Question, measured: Sizes) -> list[str]:
-    """What the reader of the sizes should know."""
+    """Return the notes that accompany the sizes."""
     return [*question.notes, *([NOTHING_MEASURED] if measured.is_empty else [])]
 
 
 def largest_json(measured: Sizes, trace: Trace | None) -> dict[str, Any] | None:
-    """The largest packet and the run to it."""
+    """Return the largest packet and the run to it as a JSON object, or None."""
     worst = measured.largest
     if worst is None or trace is None:
         return None
@@ -95,7 +95,7 @@ def largest_json(measured: Sizes, trace: Trace | None) -> dict[str, Any] | None:
 
 
 def spread_rows(name: str, measured: Measured) -> list[list[str]]:
-    """Two rows of the table: units and bytes."""
+    """Return two rows of the table: one for units and one for bytes."""
     rows = []
     for measure, spread in (("units", measured.units), ("bytes", measured.bytes)):
         figures = [f"{spread.smallest:,}", f"{spread.mean:.2f}", f"{spread.largest:,}"] if spread else ["", "", ""]

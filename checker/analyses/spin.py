@@ -1,4 +1,4 @@
-"""SPIN in the benchmark: builds a verifier from the models in `promela/`, and measures its search."""
+"""Benchmarks the model checker SPIN: builds a verifier from the models in `promela/`, and measures its search."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ OPTIONS = ("-O3", "-w", "-DSAFETY", "-DNOREDUCE", "-DNOFAIR", "-DNOBOUNDCHECK", 
 
 
 def missing_program() -> str | None:
-    """Which of the programs that SPIN needs is not installed, as a phrase; None if all are."""
+    """Return a phrase that names a program that SPIN needs and that is not installed; None if all are."""
     return next((f"`{name}` is not on the PATH" for name in ("spin", "gcc") if shutil.which(name) is None), None)
 
 
 def why_not(model: str, bounds: Bounds) -> str | None:
-    """Why the Promela models cannot answer this question; None if they can."""
+    """Return why the Promela models cannot express this problem; None if they can."""
     if model not in MODELS:
         return f"there are Promela models of {' and '.join(MODELS)} only"
     if bounds != Bounds(bounds.processes, bounds.sends, dests=bounds.dests, groups=bounds.groups):
@@ -41,7 +41,7 @@ def why_not(model: str, bounds: Bounds) -> str | None:
 
 
 def bound_header(bounds: Bounds) -> str:
-    """The file `bound.h` that `system.pml` includes."""
+    """Generate the file `bound.h` that `system.pml` includes."""
     processes = range(bounds.processes)
     sends = [f"SEND({i}, {sum(1 << d - 1 for d in to)})" for i in processes for to in bounds.destination_sets(i + 1)]
     receipts = [f"RECEIVE({j}, {m})" for j in processes for m in range(bounds.sends)]
@@ -55,7 +55,7 @@ def bound_header(bounds: Bounds) -> str:
 
 
 def measure_spin(ours: Measurement, bounds: Bounds) -> Measurement:
-    """Measure SPIN on the question that precede has answered in `ours`. Its hash table is sized for that answer.
+    """Measure SPIN on the problem that precede solved in `reference`, which also sizes SPIN's hash table.
 
     Raises EnvironmentProblem if SPIN or the compiler fails, or if SPIN's verdict or counts differ from precede's.
     """

@@ -1,11 +1,11 @@
-"""Removes one labelled step from the syntax tree of a module.
+"""Removes one labelled step from the syntax tree of a model's module, for ablation. The rules are:
 
 - An assignment leaves its targets unchanged. In a tuple of targets, those without a value yet are still assigned.
 - `x += y`, an expression, a `yield`, a `for` and a `return` of no step are skipped.
-- A wait never waits: if one branch of an `if` returns no step or delivers nothing, the other branch is always taken.
-  `return None if late else step` returns the step.
+- A wait condition is disabled: if one branch of an `if` returns no step or delivers nothing, the other branch is always
+  taken. `return None if late else step` returns the step.
 - Any other `if` always takes its first branch, unless that is an early `return`, which is skipped.
-- A first assignment, a function's result and a `while` cannot be removed.
+- A variable's first assignment, a function's result and a `while` cannot be removed.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ DROPPED = "__dropped__"
 
 @dataclass(frozen=True)
 class LabelledStep:
-    """All statements with one label; where there are several, they are branches or parts of one step."""
+    """All statements with one label; several statements are branches or parts of one step."""
 
     label: str
     statements: tuple[Statement, ...]
@@ -34,7 +34,7 @@ class LabelledStep:
 
 @dataclass(frozen=True)
 class Cut:
-    """The module without a step. `taken` counts the removed statements; `left` says why others had to stay."""
+    """A module compiled without one step. `removed` counts the removed statements; `obstacles` says why others stay."""
 
     code: CodeType
     taken: int
@@ -42,7 +42,7 @@ class Cut:
 
 
 def labelled_steps(source: str, filename: str, owners: set[str]) -> tuple[LabelledStep, ...]:
-    """The labelled steps of the classes `owners` and of the module's functions, in source order."""
+    """Return the labelled steps of the classes `owners` and of the module's functions, in source order."""
     found: dict[str, list[Statement]] = {}
     for s in sorted(instrument(source, filename)[1].statements, key=lambda s: s.line):
         if s.owner is None or s.owner in owners:
@@ -55,7 +55,7 @@ def labelled_steps(source: str, filename: str, owners: set[str]) -> tuple[Labell
 
 
 def without(source: str, filename: str, step: LabelledStep) -> Cut:
-    """The module with `step` taken out; line numbers stay as they are."""
+    """Compile the module without `step`, preserving the line numbers."""
     tree = ast.parse(source, filename)
     places = _first_in_functions(tree)
     replacements: dict[int, ast.stmt] = {}
@@ -74,11 +74,11 @@ def without(source: str, filename: str, step: LabelledStep) -> Cut:
 
 
 class _Impossible(Exception):
-    """A statement cannot be taken out mechanically."""
+    """A statement cannot be removed mechanically."""
 
 
 def _first_in_functions(tree: ast.Module) -> dict[int, tuple[ast.stmt, Function]]:
-    """line -> the outermost statement within a function that starts there, and the function."""
+    """Map each line to the outermost statement within a function that starts there, and to that function."""
     found: dict[int, tuple[ast.stmt, Function]] = {}
 
     def visit(node: ast.AST, function: Function | None) -> None:
@@ -102,7 +102,7 @@ def _bodies(node: ast.AST) -> Iterator[list[ast.stmt]]:
 
 
 def _taken_out(node: ast.stmt, function: Function) -> ast.stmt:
-    """The replacement for the statement `node` of `function`."""
+    """Return the replacement for the statement `node` of `function`."""
     if isinstance(node, ast.If):
         return _without_test(node, function)
     if isinstance(node, ast.Return) and not is_nothing(node.value):
@@ -117,7 +117,7 @@ def _taken_out(node: ast.stmt, function: Function) -> ast.stmt:
 
 
 def _without_test(node: ast.If, function: Function) -> ast.If:
-    """An `if` whose test does not count: one side is always taken."""
+    """Return the `if` with a condition that always selects the same branch."""
     takes_body = side_that_goes_on(node, function)
     if takes_body is None:
         takes_body = not (len(node.body) == 1 and isinstance(node.body[0], ast.Return) and not node.orelse)
@@ -125,12 +125,12 @@ def _without_test(node: ast.If, function: Function) -> ast.If:
 
 
 def _always(test: ast.expr, answer: bool) -> ast.expr:
-    """A test with a fixed answer; it is evaluated all the same, for the names that it binds."""
+    """Force a condition to `outcome`. It is still evaluated, for the names that it binds."""
     return ast.BoolOp(ast.Or() if answer else ast.And(), [test, ast.Constant(answer)])
 
 
 def _without_wait(value: ast.expr | None) -> ast.expr | None:
-    """A conditional expression changed to always give its step; None unless `value` is one with a waiting branch."""
+    """Make a conditional expression always give its step; return None unless it has a waiting branch."""
     if not isinstance(value, ast.IfExp) or (takes_body := expression_that_goes_on(value)) is None:
         return None
     body, other = _without_wait(value.body) or value.body, _without_wait(value.orelse) or value.orelse
@@ -138,7 +138,7 @@ def _without_wait(value: ast.expr | None) -> ast.expr | None:
 
 
 def _kept(node: ast.Assign | ast.AnnAssign, function: Function) -> ast.stmt:
-    """The assignment, all targets keeping the values that they have."""
+    """Rewrite an assignment so that all targets that already have a value keep it."""
     bound = _bound_before(node, function)
     targets = node.targets if isinstance(node, ast.Assign) else [node.target]
     parts = [part for target in targets for part in _parts(target)]
@@ -183,7 +183,7 @@ def _never(node: ast.stmt) -> ast.If:
 
 
 def _bound_before(node: ast.stmt, function: Function) -> set[str]:
-    """The parameters of the function and the names that it binds above `node`."""
+    """Return the parameters of the function and the names that it binds above `node`."""
     arguments = function.args
     every = (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs, arguments.vararg, arguments.kwarg)
     names = {a.arg for a in every if a is not None}
@@ -197,7 +197,7 @@ def _stores(name: ast.Name) -> bool:
 
 
 def _own(nodes: Sequence[ast.AST]) -> Iterator[ast.AST]:
-    """The nodes of a function without those of scopes within it."""
+    """Yield these nodes and their descendants, without entering nested scopes."""
     for node in nodes:
         yield node
         if not isinstance(node, Function | ast.Lambda | ast.ClassDef | ast.comprehension):
@@ -205,7 +205,7 @@ def _own(nodes: Sequence[ast.AST]) -> Iterator[ast.AST]:
 
 
 def _text(source: str, node: ast.stmt) -> str:
-    """A statement in one line, as it is written where that is one line; of a compound one, its head."""
+    """Return a statement as one line: its source if that is one line, else its header."""
     if node.end_lineno == node.lineno:
         return ast.get_source_segment(source, node) or ast.unparse(node)
     if isinstance(node, ast.If | ast.While) and node.test.end_lineno == node.lineno:

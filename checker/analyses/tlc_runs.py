@@ -1,4 +1,4 @@
-"""Runs the entries of tla/manifest.toml, and checks that TLC, precede and the manifest agree."""
+"""`precede tlc --all`: runs the entries of tla/manifest.toml, and checks that TLC, precede and the manifest agree."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ class Outcome:
 
     @property
     def disagrees(self) -> bool:
-        """Whether something was found that is not as expected."""
+        """Whether there is a difference other than an unfinished search."""
         return len(self.differences) > len(self.incomplete)
 
     def as_json(self) -> dict[str, Any]:
-        """One entry of `runs` in the JSON of `precede tlc --all`."""
+        """Return one entry of `runs` in the JSON of `precede tlc --all`."""
         return {
             "name": self.run.name,
             "model": self.run.model,
@@ -67,9 +67,9 @@ def select_runs(runs: Sequence[ListedRun], wanted: Sequence[str]) -> list[Listed
 
 
 def carry_out(run: ListedRun, time_limit: float | None = None, on_progress: OnProgress | None = None) -> Outcome:
-    """Let TLC do a run on one worker, explore the same with precede, and compare.
+    """Run one entry with TLC (one worker) and with precede, and compare the results.
 
-    Raises what `run_tlc` raises, and KeyboardInterrupt where Ctrl-C or a request to terminate ended either of the two.
+    Raises the errors of `run_tlc`, and KeyboardInterrupt if Ctrl-C or SIGTERM ended either search.
     """
     loaded = run.loaded
     theirs = run_tlc(
@@ -95,7 +95,7 @@ def carry_out(run: ListedRun, time_limit: float | None = None, on_progress: OnPr
 
 
 def _unexpected(run: ListedRun, found: TlcResult) -> Iterator[str]:
-    """Where TLC found something else than the manifest says."""
+    """Yield each difference between TLC's result and the manifest's expectation."""
     if found.verdict == "incomplete":
         return
     whole = found.verdict == run.verdict == "holds"
@@ -113,13 +113,13 @@ def _unexpected(run: ListedRun, found: TlcResult) -> Iterator[str]:
 
 
 def runs_json(outcomes: Sequence[Outcome]) -> dict[str, Any]:
-    """The JSON object of `precede tlc --all`."""
+    """Return the JSON object of `precede tlc --all`."""
     agree = all(not outcome.differences for outcome in outcomes)
     return RUNS.document(agree=agree, runs=[outcome.as_json() for outcome in outcomes])
 
 
 def exit_code(outcomes: Sequence[Outcome], wanted: int) -> int:
-    """0 where all `wanted` runs are as expected; 1 where one is not; 3 where one is missing or incomplete."""
+    """Return 0 if all `requested` runs are as expected, 1 if one differs, and 3 if one is missing or incomplete."""
     if any(outcome.disagrees for outcome in outcomes):
         return DISAGREE
     return HOLDS if sum(not outcome.incomplete for outcome in outcomes) == wanted else INCOMPLETE
@@ -127,11 +127,11 @@ def exit_code(outcomes: Sequence[Outcome], wanted: int) -> int:
 
 HEAD = ("run", "readings", "TLC finds", "distinct states", "transitions", "depth", "seconds", "")
 RIGHT = (3, 4, 5, 6)
-"""The columns of the table that are figures."""
+"""The columns of the table that hold numbers, and are aligned right."""
 
 
 def widths(runs: Sequence[ListedRun]) -> list[int]:
-    """Column widths for the expected results, so that each row can be printed as soon as it is known."""
+    """Compute the column widths from the expected results, so that each row can be printed at once."""
     rows = []
     for run in runs:
         cells = _cells(run, run.verdict, run.violated, run.length, (run.states, run.transitions, run.depth))
@@ -140,7 +140,7 @@ def widths(runs: Sequence[ListedRun]) -> list[int]:
 
 
 def row(outcome: Outcome) -> list[str]:
-    """What the table says of a run."""
+    """Return the table row for one entry's result."""
     found = outcome.tlc
     counts = found.distinct_states, found.transitions, found.depth
     cells = _cells(outcome.run, found.verdict, found.violated_property, found.trace_length, counts)
@@ -150,7 +150,7 @@ def row(outcome: Outcome) -> list[str]:
 def _cells(
     run: ListedRun, verdict: str, violated: str | None, length: int | None, counts: Sequence[int | None]
 ) -> list[str]:
-    """The columns up to the depth."""
+    """Return the cells of a row, up to the depth column."""
     if verdict == "violated":
         verdict = f"{violated} violated" + ("" if length is None else f", {length} steps")
     shown = [f"{count:,}" if verdict == "holds" and count is not None else "" for count in counts]

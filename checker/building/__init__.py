@@ -1,1 +1,1 @@
-"""Building the compiled kernels that travel with the package: `python -m precede.checker.building`."""
+"""Build the precompiled Numba kernels that ship with the package: `python -m precede.checker.building`."""

@@ -1,7 +1,7 @@
 """`python -m precede.checker.building` recompiles the packaged kernels whose sources have changed.
 
-It runs the sample jobs of `occasions` with the settings of `packaged.PROCESSOR`, and writes the kernels that they use
-beside their sources. `--check` writes nothing, and exits with 1 if a kernel is out of date.
+It runs the sample jobs of `workloads` with the target settings of `packaged.PROCESSOR`, and writes the kernels that
+they use beside their sources. `--check` writes nothing, and exits with 1 if a kernel is out of date.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ AGAIN = "the packaged kernels are out of date; rebuild them: python -m precede.c
 
 
 def used(occasion: int) -> dict[str, tuple[Path, Packaged]]:
-    """The kernels of this package that this process has used, by name, with the folder of their sources."""
+    """Return the package's kernels that this process has used so far, by name, each with its source folder."""
     found = {}
     modules = [module for name, module in sorted(sys.modules.items()) if name.startswith("precede.checker.")]
     for kernel in {value for module in modules for value in vars(module).values() if isinstance(value, Kernel)}:
@@ -32,7 +32,7 @@ def used(occasion: int) -> dict[str, tuple[Path, Packaged]]:
 
 
 def needed() -> dict[Path, dict[str, Packaged]]:
-    """The kernels that the occasions use, by folder and name; what is not current is compiled."""
+    """Run the build workloads, compiling any outdated kernel, and return the kernels used, by folder and name."""
     found: dict[str, tuple[Path, Packaged]] = {}
     run_all(lambda occasion: found.update({name: new for name, new in used(occasion).items() if name not in found}))
     folders: dict[Path, dict[str, Packaged]] = {file.parent: {} for file in ROOT.rglob(FILE)}
@@ -42,7 +42,7 @@ def needed() -> dict[Path, dict[str, Packaged]]:
 
 
 def main(arguments: list[str]) -> int:
-    """Build or check, in a process that has had the settings of the package from its start."""
+    """Build or check the kernels. Restart in a subprocess first, unless the `PROCESSOR` variables are already set."""
     if os.environ | PROCESSOR != dict(os.environ):
         return subprocess.call(
             [sys.executable, "-m", "precede.checker.building", *arguments], env=os.environ | PROCESSOR

@@ -1,4 +1,4 @@
-"""Occasions: small sample jobs that together use every kernel. `building` compiles the kernels that they call."""
+"""Build workloads: small sample jobs that together call every Numba kernel, so that the builder can precompile them."""
 
 from __future__ import annotations
 
@@ -62,14 +62,14 @@ LOG = (
     ("a crown of three", "a send m1 b", "b send m2 c", "c send m3 a", "b deliver m1", "c deliver m2", "a deliver m3"),
     ("deliveries before sends", "b deliver m1", "a send m1 b"),
 )
-"""The executions of a log: a name, and events (process, kind, message, destination)."""
+"""The executions of the log to audit: each has a name, then events as "process kind message destination"."""
 
 ANSWERS = (0, 3, 11, 12, 13)
-"""The exit codes of commands that came to an end (`errors`)."""
+"""The exit codes of a command that ran to a result (see `errors`)."""
 
 
 def occasions() -> Iterator[Callable[[], None]]:
-    """The sample jobs, to be run in an empty folder."""
+    """Yield the sample jobs, which must run in the scratch folder that `run_workloads` prepares."""
     yield from (partial(command, line) for line in COMMANDS)
     yield compared_in_part
     yield explored_by_workers
@@ -78,7 +78,7 @@ def occasions() -> Iterator[Callable[[], None]]:
 
 
 def run_all(after: Callable[[int], None]) -> None:
-    """Do everything in a folder of its own, and call `after` with the number of each occasion."""
+    """Run every workload in a temporary folder, and call `after` with the index of each when it finishes."""
     with TemporaryDirectory() as folder, chdir(folder):
         Path("script").write_text(SCRIPT)
         Path("log").write_text("".join(lines_of_log()))
@@ -88,7 +88,7 @@ def run_all(after: Callable[[int], None]) -> None:
 
 
 def lines_of_log() -> Iterator[str]:
-    """The log as lines of JSON."""
+    """Yield `SAMPLE_LOG` as JSON lines."""
     for name, *events in LOG:
         for process, kind, message, *to in map(str.split, events):
             event = {"execution": name, "process": process, "kind": kind, "message": message}
@@ -96,7 +96,7 @@ def lines_of_log() -> Iterator[str]:
 
 
 def command(line: str) -> None:
-    """Run a command in silence. Raises RuntimeError where it gives no answer."""
+    """Run a precede command with its output captured. Raises RuntimeError if it ends without a result."""
     from .. import cli
 
     said = io.StringIO()
@@ -107,7 +107,7 @@ def command(line: str) -> None:
 
 
 def compared_in_part() -> None:
-    """Use the kernels that a large search with symmetry needs when it switches to sampling."""
+    """Call the kernels that a large search with symmetry needs when it switches to sampling."""
     from ..bounds import Bounds
     from ..calls import ModelCalls
     from ..engine.decoding import Decoder
@@ -127,7 +127,7 @@ def compared_in_part() -> None:
 
 
 def explored_by_workers() -> None:
-    """A small `precede explore` with the tasks of a worker, without Spark."""
+    """Run a small `precede explore` through the workers' tasks, without starting Spark."""
     from ..bounds import Bounds
     from ..calls import ModelCalls
     from ..engine.decoding import Decoder
@@ -157,7 +157,7 @@ def explored_by_workers() -> None:
 
 
 def folded() -> None:
-    """Use the kernel with which the tests compute digests."""
+    """Call the hash kernel with which the tests compute digests."""
     from ..pipeline.study.drawing import fold
 
     fold(1, 2, 3)

@@ -1,4 +1,8 @@
-"""The only way in which the checker calls a model. Every answer is checked against the contract of precede.models."""
+"""The checker's only way to call a model. Every return value is checked against the contract of precede.models.
+
+Calls are also repeated, to detect nondeterminism, mutated arguments, hidden state and dependence on set order. For
+coverage, each call records its *marks*: one flag for each labelled statement of the model that it executed.
+"""
 
 from __future__ import annotations
 
@@ -37,19 +41,19 @@ from .values import defect, is_plain
 
 FIRST_CALLS = 250
 SAMPLED = 1024
-"""After FIRST_CALLS, one in this many calls of a built-in model is checked in full. A user's model always is."""
+"""After the first calls, one in this many calls of a built-in model is fully checked. A user's model always is."""
 
 MAY_CHANGE, HAS_SETS = 1, 2
 """The traits of an argument, as bits: it is not `is_plain`; it holds a set of two or more items."""
 
 STEPPING = ("send", "receive", "signal", "internal", "joint")
-"""The methods that answer with alternatives."""
+"""The model methods that return a choice of steps."""
 
 CAUSES = "it may use random numbers, time, a counter, a cache, id(), or a class that it defines in each call"
 
 
 class ModelCalls(Contract):
-    """Calls of one model under given bounds. No answers are cached; only label coverage is counted.
+    """Checked calls of one model under given bounds. Counts label coverage, and caches nothing.
 
     The methods raise ModelError, with one line, when the model breaks its contract or raises.
     """
@@ -88,7 +92,7 @@ class ModelCalls(Contract):
             raise self._raised("self_addressed", error) from error
 
     def start(self, process: int) -> State:
-        """The initial state of `process`. Raises ModelError too when a time limit ends the call."""
+        """Return the initial state of `process`. Also raises ModelError if a time limit ends the call."""
         try:
             state: State = self._call("start", self._one_state, process, self.bounds.processes)
         except Stop as stop:
@@ -108,7 +112,7 @@ class ModelCalls(Contract):
         return tag_message(message, incarnation)
 
     def send(self, state: State, message: Message) -> tuple[Step, ...]:
-        """The steps that send `message`; none: sending is not enabled.
+        """Return the alternative steps that send `message`; none if sending is not enabled.
 
         With `--self at-send` the sender's own copy is received in the same step. If it must wait, it stays in transit.
         """
@@ -134,43 +138,43 @@ class ModelCalls(Contract):
         return self._distinct("send", tuple(composed))
 
     def receive(self, state: State, packet: Packet) -> tuple[Step, ...]:
-        """The steps that take `packet`; none: the delivery condition does not hold yet."""
+        """Return the alternative steps that receive `packet`; none if the delivery condition does not hold yet."""
         steps: tuple[Step, ...] = self._call("receive", self._receives, state, packet)
         return steps
 
     def signal(self, state: State, signal: Signal) -> tuple[Step, ...]:
-        """The steps that take a packet of the protocol itself; none: it has to wait."""
+        """Return the alternative steps that receive a signal (control message); none if it has to wait."""
         steps: tuple[Step, ...] = self._call("signal", self._signals, state, signal)
         return steps
 
     def internal(self, process: int, state: State) -> tuple[Step, ...]:
-        """The steps that `process` may take by itself."""
+        """Return the spontaneous steps that `process` may take."""
         if type(self.model).internal is Model.internal:
             return ()
         steps: tuple[Step, ...] = self._call("internal", lambda answer, _: self._internals(answer, process), state)
         return steps
 
     def joint(self, states: tuple[State, ...]) -> tuple[Joint, ...]:
-        """The steps that all processes may take together."""
+        """Return the steps that all processes may take together."""
         if type(self.model).joint is Model.joint:
             return ()
         joints: tuple[Joint, ...] = self._call("joint", self._joints, states)
         return joints
 
     def facts_of_state(self, state: State) -> frozenset[Fact] | None:
-        """The facts "d must still get M" that `state` holds; None if the model does not define them."""
+        """Return the facts "d must still get M" that `state` holds; None if the model does not define them."""
         if type(self.model).state_facts is Model.state_facts:
             return None
         facts: frozenset[Fact] = self._call("state_facts", self._facts, state)
         return facts
 
     def has_facts(self) -> bool:
-        """Whether the model defines the facts of its states and packets, so that Minimality can be judged."""
+        """Return whether the model defines the facts of its states and packets, which Minimality needs."""
         own = type(self.model)
         return own.state_facts is not Model.state_facts and own.packet_facts is not Model.packet_facts
 
     def facts_of_packet(self, packet: Packet) -> frozenset[Fact] | None:
-        """The facts that `packet` carries; None if the model does not define them."""
+        """Return the facts that `packet` carries; None if the model does not define them."""
         if type(self.model).packet_facts is Model.packet_facts:
             return None
         facts: frozenset[Fact] = self._call("packet_facts", self._facts, packet)
@@ -178,24 +182,24 @@ class ModelCalls(Contract):
 
     @property
     def channel_rule(self) -> str:
-        """The rule of the channels: unordered, fifo, fifo-delivery or rendezvous. For a model with arrival steps of its
-        own, which is one that is not direct, `fifo-arrival` means that it takes the oldest packet of a channel."""
+        """The effective channel semantics: unordered, fifo, fifo-delivery or rendezvous. `fifo-arrival` affects only a
+        model that is not direct: its arrival step must then take the oldest packet of a channel."""
         if self.bounds.channel != "fifo-arrival":
             return self.bounds.channel
         return "unordered" if self.model.direct else "fifo-delivery"
 
     @property
     def marks(self) -> dict[bytes, int]:
-        """How many calls left each combination of marks."""
+        """The number of calls so far for each combination of marks."""
         return self._left
 
     def add_marks(self, marks: dict[bytes, int]) -> None:
-        """Count the calls of another process too."""
+        """Add the coverage counts from a worker process."""
         for left, count in marks.items():
             self._left[left] = self._left.get(left, 0) + count
 
     def forget_marks(self) -> None:
-        """Reset the label counts."""
+        """Reset the label coverage counts."""
         self._left = {}
 
     @contextmanager
@@ -208,8 +212,8 @@ class ModelCalls(Contract):
             self._left = before
 
     def labels(self, marks: dict[bytes, int] | None = None) -> tuple[LabelCount, ...] | None:
-        """What the labelled statements did in all calls so far, or in those that left `marks`; None when the model has
-        no source or no labels."""
+        """Return the coverage of the labelled statements over all calls so far, or over the calls counted in `marks`.
+        Return None if the model has no source or no labels."""
         if self.loaded.labels is None or not self.loaded.labels.statements:
             return None
         own = type(self.model).__module__
@@ -217,8 +221,8 @@ class ModelCalls(Contract):
         return self.loaded.labels.counts(self._left if marks is None else marks, owners)
 
     def _call(self, method: str, checked: Callable[..., Any], *arguments: Any) -> Any:
-        """One call: the answer of `method` as `checked` makes it of what the model returned."""
-        if self.program:  # its answers are checked where they are read
+        """Call the model's `method`, and return its result as validated and normalised by `validate`."""
+        if self.program:  # its replies are checked when they are parsed
             return getattr(self.program, method)(*arguments)
         self._number = number = self._number + 1
         with one_thread:  # models of one module share its marks
@@ -267,7 +271,7 @@ class ModelCalls(Contract):
         return entry
 
     def _repeat(self, call: Call, order: SetOrder | None = None) -> Any:
-        """Make a call again, with its sets in `order`. Return `call.answer` itself if the new answer is identical."""
+        """Repeat a call with its sets in `order`. Return `call.result` itself if the new result is identical."""
         method, checked, arguments, answer = call
         again = self._evaluate(method, _equal_but_other(map(order.apply, arguments) if order else arguments))
         if again is None and method in STEPPING and not answer:
@@ -286,7 +290,7 @@ class ModelCalls(Contract):
             raise self._impure(call.method)
 
     def _test_set_orders(self, call: Call) -> Any:
-        """Raise ModelError if the behaviour depends on the order of a set; else return the answer to use."""
+        """Raise ModelError if the behaviour depends on the order of a set; else return the result to use."""
         self._calls_with_sets = count = self._calls_with_sets + 1
         answer, rule = call.answer, self.channel_rule
         for order in orders_to_try(count):
@@ -329,7 +333,7 @@ class ModelCalls(Contract):
             self._evaluate("start", (process, self.bounds.processes))
 
     def _impure(self, method: str) -> ModelError:
-        """Return the error for two answers to one call, and reset the model's variables for a later check."""
+        """Return the error for two different results of one call, and reset the model's variables for a later check."""
         if self._hidden is None or not (paths := self._hidden.initial.changed_paths()):
             return ImpureModel(f"{self._name}.{method} gave two answers to the same call: {CAUSES}")
         self._hidden.initial.restore()
@@ -371,7 +375,7 @@ class ModelCalls(Contract):
         return self._broken(f"{method} raised {one_line(error)} ({place.filename}, line {place.lineno})")
 
     def _files(self) -> set[str]:
-        """The source files of the model's class and its base classes."""
+        """Return the source files of the model's class and its base classes."""
         classes = [cls for cls in type(self.model).__mro__ if cls not in Model.__mro__]
         members = [member for cls in classes for member in vars(cls).values()]
         return {member.__code__.co_filename for member in members if inspect.isfunction(member)}
@@ -391,12 +395,12 @@ class ModelCalls(Contract):
 
 
 def _equal_but_other(arguments: Iterable[Any]) -> tuple[Any, ...]:
-    """The arguments with packets copied, which exposes a model that relies on object identity."""
+    """Return the arguments with packets copied, which exposes a model that relies on object identity."""
     return tuple([Packet(*value) if type(value) is Packet else value for value in arguments])
 
 
 def _forbids_own(loaded: LoadedModel, bounds: Bounds) -> str:
-    """Which reading forbids self-addressed messages, and what to choose instead."""
+    """Say which reading forbids self-addressed messages, and what to choose instead."""
     model = loaded.model
     for reading_id, (field, reading) in model.readings().items():
         others = ((letter, replace(model, **{field.name: letter})) for letter in reading.variants)

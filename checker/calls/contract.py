@@ -1,4 +1,7 @@
-"""Checks each answer of a model against the contract of precede.models, and converts it to a plain tuple."""
+"""Validates the return values of a model against the contract of precede.models, and converts steps to plain tuples.
+
+A *direct* model, one without buffers, relays or signals, has a stricter contract: one packet for each destination.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ MOST_ALTERNATIVES = 200
 
 
 class Contract:
-    """Checks of the answers of one model under given bounds; every method raises ModelError, with one line."""
+    """Validators for the return values of one model under given bounds. Each raises ModelError, with one line."""
 
     model: Model
     bounds: Bounds
@@ -91,7 +94,7 @@ class Contract:
                 raise self._broken(f"{method} delivers {_shown(message)}, which is not a message addressed to {me}")
 
     def _may_deliver(self, message: Message, me: int) -> bool:
-        """A restarted sender may take its old message for another's. The search checks that, as Integrity."""
+        """Allow destinations, and a restarted sender that mistakes its old message; Integrity reports the latter."""
         return me in message.dests or (message.sender == me and self.bounds.restarts > 0)
 
     def _check_packets(self, packets: Any, message: Message) -> None:

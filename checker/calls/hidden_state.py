@@ -1,7 +1,7 @@
-"""Detects a model that keeps state outside its states: on `self`, on a class, in a closure or in a global.
+"""Detects a model that keeps state outside its state values: on `self`, on a class, in a closure or in a global.
 
-A change of such a variable is no error, since a cache or a log changes too. It is an error if an answer depends on it.
-So after a change each call is repeated with the initial values, and earlier calls are repeated with the present ones.
+Changing such a variable is no error, since a cache or a log changes too. It is an error if a result depends on it. So
+after a change each call is repeated with the initial values, and earlier calls are repeated with the present ones.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ from ..incarnations import holds_tagged_message
 from .variables import Snapshot, cache_table
 
 MAX_CALLS = 64
-"""So many of the first calls are stored, and so many of the latest."""
+"""This many of the first calls are stored for repetition, and as many of the latest."""
 FREE_SECONDS = 0.5
-"""After repeated calls have taken so much CPU time, only a sample of the calls is tested."""
+"""Once repeated calls have taken this much CPU time, only a sample of the calls is tested."""
 SECONDS_PER_CALL = 5e-6
-"""The mean time that this sample adds to a call."""
+"""The mean overhead per call that the sampling aims at."""
 ITEMS_PER_CALL = 1000
 """Larger tables are compared with their saved values only every few calls."""
 
 
 class Call(NamedTuple):
-    """A call that was made, and its checked answer."""
+    """A completed model call, with its validator and its validated result."""
 
     method: str
     checked: Callable[..., Any]
@@ -37,10 +37,10 @@ class Call(NamedTuple):
 
 
 class HiddenState:
-    """Watches the variables of one model."""
+    """Watches the variables of one model, and tests whether their changes affect its results."""
 
     def __init__(self, model: Model, start_all: Callable[[], None], repeats: Callable[[Call], bool]) -> None:
-        """`start_all` calls `start` for every process; `repeats` says whether a call gives its answer again."""
+        """`start_all` calls `start` for every process; `repeats` says whether a call gives the same result again."""
         self._model, self._start_all, self._repeats = model, start_all, repeats
         self.initial = Snapshot(model)
         self._modules = len(sys.modules)
@@ -51,7 +51,7 @@ class HiddenState:
         self._misses: dict[Any, int] = {}
 
     def find_dependent_call(self, call: Call) -> Call | None:
-        """Note a new call. Return it or an earlier one if its answer depends on a variable that has changed."""
+        """Record a new call. Return it or an earlier one if its result depends on a variable that has changed."""
         self._count += 1
         if len(sys.modules) != self._modules:  # the model may have imported a module that has variables
             with self.initial.restored():

@@ -9,9 +9,9 @@ from ..loading.user_code import one_line, prints_to_stderr, raise_if_stop
 
 
 def size_of(model: Model, measure: str, packet: Packet | Signal) -> int | None:
-    """The size of a packet or signal in `measure` (units or bytes); None if the model does not define it.
+    """Return the size of a packet or signal in `measure`, "units" or "bytes"; None if the model does not define it.
 
-    Raises ModelError if the model's answer is not a non-negative int.
+    Raises ModelError if the model does not return a non-negative int.
     """
     method = f"{'control' if isinstance(packet, Packet) else 'signal'}_{measure}"
     if getattr(type(model), method) is getattr(Model, method):

@@ -1,4 +1,4 @@
-"""Copies of a call's arguments whose sets iterate in another order, to test that a model does not depend on it."""
+"""Copies a call's arguments so that their sets iterate in another order, to test that a model does not depend on it."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class SetOrder:
         self._copies: dict[Hashable, tuple[Any, Any]] = {}
 
     def apply(self, value: Any) -> Any:
-        """Return the copy of an immutable value, or the value itself if it has no such set."""
+        """Return a copy of an immutable value with its sets reordered, or the value itself if it has no such set."""
         key: Hashable = id(value)
         if cached := self._copies.get(key):
             return cached[0]
@@ -66,7 +66,7 @@ class SetOrder:
 
 
 def _permuted(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
-    """Return the order in which sets, and the sets computed from them, iterate as `permute` arranges their items."""
+    """Return a `SetOrder` whose sets, and all sets computed from them, iterate in the order given by `permute`."""
 
     def iterate(self: Any) -> Iterator[Any]:
         return iter(self.order or permute([*frozenset.__iter__(self)]))
@@ -90,7 +90,7 @@ def _permuted(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
 
 
 UNCHANGED = _permuted(list)
-"""The control: a model that answers differently here reacts to being given a copy, and not to the order."""
+"""The control experiment: a model whose result changes here reacts to the copying, and not to the order."""
 REVERSED = _permuted(lambda items: items[::-1])
 ROTATED = (_permuted(lambda items: items[1:] + items[:1]), _permuted(lambda items: items[2:] + items[:2]))
 """With REVERSED, these put each of up to four items first."""
@@ -106,8 +106,8 @@ def orders_to_try(number: int) -> tuple[SetOrder, ...]:
 
 
 def behaviour_of(answer: Any, channel: str) -> Hashable:
-    """Return a key for the alternatives of a step that ignores their order, and any order of packets that is lost
-    on a channel with this rule."""
+    """Return a key for comparing sets of alternative steps. It ignores their order, and any order of packets that the
+    `channel` semantics does not preserve."""
 
     def packets_of(step: Step) -> Hashable:
         if channel == "unordered":

@@ -51,7 +51,7 @@ def _holds_only_items(kind: type) -> bool:
 
 
 def defect(value: Any, level: int = 0) -> str | None:
-    """Why `value` cannot be a state, as a phrase that follows "holds"; None if it is immutable and hashable."""
+    """Return why `value` cannot be a state, as a phrase to follow "holds"; None if it is immutable and hashable."""
     if level > DEEPEST:
         return f"values nested deeper than {DEEPEST} levels: keep them flat"
     kind = type(value)
@@ -75,13 +75,13 @@ def defect(value: Any, level: int = 0) -> str | None:
 
 
 def a(value: Any) -> str:
-    """The type of `value` with its article."""
+    """Return the type name of `value` with its article, such as "an int"."""
     name = type(value).__name__
     return f"an {name}" if name[0] in "aeiouAEIOU" else f"a {name}"
 
 
 def _parts(value: Any) -> list[Any]:
-    """The values of an object's fields, attributes and slots."""
+    """Return the values of an object's fields, attributes and slots."""
     if is_library_value(type(value)):
         return []
     if is_dataclass(value) and not isinstance(value, type):

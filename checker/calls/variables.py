@@ -1,7 +1,7 @@
-"""Finds the variables outside its states that a model can change, and saves and restores their values.
+"""Finds the mutable variables that a model can reach outside its state values, and saves and restores them.
 
 These are the attributes of the model and of its classes, and the globals, closures and default arguments of its
-functions, with everything that they hold. Libraries are not entered.
+functions, with everything that they hold. The search does not enter libraries.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _CACHED_FUNCTION = type(cache(len))
 
 
 class Variable(NamedTuple):
-    """A container or namespace. `read` returns a shallow copy, which equals `live` until something changes."""
+    """A mutable container or namespace. `read` returns a shallow copy, which equals `live` until something changes."""
 
     path: str
     live: Any
@@ -48,7 +48,7 @@ class Variable(NamedTuple):
 
 
 class Snapshot:
-    """The values that a model's variables have now. `size` is their number of items."""
+    """The saved values of a model's variables. `size` is their total number of items."""
 
     def __init__(self, model: Model) -> None:
         finder = _Finder(model)
@@ -117,7 +117,7 @@ def isolate_caches(model: Model) -> Iterator[None]:
 
 
 class _Finder:
-    """Walks from a model to everything that its code can name."""
+    """Traverses all objects that the code of a model can reach."""
 
     def __init__(self, model: Model, enters_built_in: bool = False) -> None:
         self._enters_built_in = enters_built_in
@@ -258,7 +258,7 @@ def _is_bookkeeping(cls: type, name: str) -> bool:
 
 
 class _Live:
-    """Compares as the value that `read` returns at that moment."""
+    """A proxy whose `==` compares the current value of `read()`."""
 
     def __init__(self, read: Callable[[], Any]) -> None:
         self._read = read
@@ -350,7 +350,7 @@ def _select(namespace: dict[str, Any], names: set[str]) -> dict[str, Any]:
 
 
 def _names_in(code: CodeType) -> Iterator[str]:
-    """Yield the globals and attributes that code names, except those of Python and of label coverage."""
+    """Yield the globals and attributes that `code` refers to, except dunder names (Python's and label coverage's)."""
     yield from (name for name in code.co_names if not name.endswith("__"))
     for constant in code.co_consts:
         if isinstance(constant, CodeType):

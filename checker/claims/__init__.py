@@ -1,4 +1,8 @@
-"""Claims of the papers as named properties (models/papers/README.md), and readings that are claims."""
+"""The lemmas and theorems of the papers ("claims") as checkable properties, registered by id in `CLAIMS`.
+
+An id such as C-KS-L1 is a claim (Lemma 1 of Kshemkalyani and Singhal). An id such as KS-2b is a *reading*, variant b of
+an ambiguity in the paper. `precede claims ID` explains either; see also models/papers/README.md.
+"""
 
 from . import (
     baselines,

@@ -1,6 +1,7 @@
-"""Claims about the older algorithms, and invariants of their states and packets.
+"""Claims and invariants of the older baseline algorithms, as properties of their states and packets.
 
-C-B-4 and C-B-5 are rows of the registry. The C-BSS, C-BJ and C-PS invariants are our own.
+C-B-4 (differential vector clocks) and C-B-5 (Psync) are published claims. The invariants C-BSS (Birman, Schiper and
+Stephenson), C-BJ (Birman and Joseph) and C-PS (Psync) are our own. A *copy* is a message to one destination.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from .registry import claim
 
 @claim("C-B-4", "differential-clocks", statement="V counts the known messages, as a full vector clock would")
 def clock(state: DifferentialClocksState, past: Past) -> bool:
-    """Judged on process states."""
+    """Check the vector clock of a process state against its causal past."""
     return counts(past.sent, len(state.V)) == state.V
 
 
@@ -31,7 +32,7 @@ def clock(state: DifferentialClocksState, past: Past) -> bool:
     statement="the components that a copy omits are unchanged since its sender's previous message",
 )
 def attached(packet: Packet, past: Past) -> bool:
-    """On packets, against the vector of the message before."""
+    """Check that a packet's differences, applied to the sender's previous vector, give the full vector."""
     n = len(packet.message.dests) + 1
     before = [sent for sent in past.sent if sent.id == (packet.sender, packet.message.number - 1)]
     known = full_vector(before[0], n) if before else (0,) * n
@@ -44,7 +45,7 @@ def attached(packet: Packet, past: Past) -> bool:
     statement="the vector last rebuilt of each process is the full vector of its message",
 )
 def rebuilt(state: DifferentialClocksState, past: Past) -> bool:
-    """On states, once the message is delivered; its number is in the vector."""
+    """Check each rebuilt vector once its message, whose number the vector contains, is in the causal past."""
     sent = {s.id: s for s in past.sent}
     vectors = {sent[i, T[i - 1]]: T for i, T in enumerate(state.T, 1) if (i, T[i - 1]) in sent}
     return all(full_vector(s, len(T)) == T for s, T in vectors.items())
@@ -57,20 +58,20 @@ def rebuilt(state: DifferentialClocksState, past: Past) -> bool:
     statement="the view has at most as many leaves as the conversation has participants",
 )
 def few_leaves(state: PsyncState) -> bool:
-    """On states: the leaves are what is attached."""
+    """Check the leaves of a state's context graph, which are attached to its next message."""
     return len(leaves(state.G)) <= state.participants
 
 
 @claim("C-B-5-msg", "psync", "psync-requests", statement="a copy names at most one message of each participant")
 def one_of_each(packet: Packet) -> bool:
-    """On packets, without knowing the participants."""
+    """Check the same bound on a packet, which does not reveal the number of participants."""
     named: frozenset[Message] = packet.control
     return len({m.sender for m in named}) == len(named)
 
 
 @claim("C-BSS-1", "bss-groups", "bss-changed", statement="V_g[x] counts the known messages of x in g")
 def group_clocks(state: BSSGroupsState | BSSChangedState, past: Past) -> bool:
-    """The invariant behind d1, for the groups whose vectors are kept."""
+    """Check the invariant behind the delivery condition (step d1), for the groups whose vectors are stored."""
     kept = {g for g, _ in state.V}
     return counters(state.V) == {(g, x): c for (g, x), c in group_counts(past.sent).items() if g in kept}
 
@@ -81,7 +82,7 @@ def group_clocks(state: BSSGroupsState | BSSChangedState, past: Past) -> bool:
     statement="the vectors that a copy omits are unchanged since the earlier message that BSS-4 names",
 )
 def carried_clocks(model: BSSChanged, packet: Packet, past: Past) -> bool:
-    """On packets: the message before it to the same destination or in the same group."""
+    """Check a packet against the previous message to the same destination, or in the same group (reading BSS-4)."""
     sent = Sent(packet.message, past)
     earlier = [
         s
@@ -101,7 +102,7 @@ def carried_clocks(model: BSSChanged, packet: Packet, past: Past) -> bool:
     statement="the vectors last rebuilt of each process are those of its message",
 )
 def completed_clocks(state: BSSChangedState, past: Past) -> bool:
-    """On states, once the message is delivered; its number is the sum of the sender's components."""
+    """Check the rebuilt vectors once their message is known; its number is the sum of the sender's components."""
     sent = {s.id: s for s in past.sent}
     vectors = [((i, sum(T_g[i - 1] for _, T_g in T)), T) for (i, _), T in state.known]
     return all(group_counts_at(sent[id]) == counters(T) for id, T in vectors if id in sent)
@@ -109,13 +110,13 @@ def completed_clocks(state: BSSChangedState, past: Past) -> bool:
 
 @claim("C-BJ-1", "birman-joseph", statement="a process holds every message of its past, to pass it on (resilience)")
 def holds_the_past(state: BirmanJosephState, past: Past) -> bool:
-    """Without a stability protocol."""
+    """Check the buffer of the algorithm without a stability protocol, which never discards a message."""
     return {sent.id for sent in past.sent} <= {held.id for held in state.BUF}
 
 
 @claim("C-PS-1", "psync", "psync-requests", statement="the leaves of the view are the latest messages of the past")
 def leaves_are_latest(state: PsyncState, past: Past) -> bool:
-    """The context graph is the past."""
+    """Check that the context graph is the causal past."""
     covered = {earlier.id for sent in past.sent for earlier in sent.past.sent}
     return {m[:2] for m in leaves(state.G)} == {sent.id for sent in past.sent} - covered
 
@@ -128,7 +129,7 @@ def leaves_are_latest(state: PsyncState, past: Past) -> bool:
     "discarded",
 )
 def may_be_collected(state: PsyncState, past: Past) -> bool:
-    """Psync's rule for garbage collection."""
+    """Check Psync's rule for garbage collection."""
     delivered = past.delivered
     return all(
         (m[:2], d) in delivered
@@ -139,7 +140,7 @@ def may_be_collected(state: PsyncState, past: Past) -> bool:
 
 
 def followers(G: Graph, message: Message) -> frozenset[Message]:
-    """The messages of G that name `message`, or one that does, and so on."""
+    """Return the messages of the context graph `G` that depend on `message`, directly or transitively."""
     found = frozenset[Message]()
     while more := {m for m, named in G if named & (found | {message})} - found:
         found |= more
@@ -147,26 +148,26 @@ def followers(G: Graph, message: Message) -> frozenset[Message]:
 
 
 def counts(sent: frozenset[Sent], n: int) -> Vector:
-    """How many of the messages each of n processes has sent."""
+    """Count the messages in `sent` for each of the `n` senders."""
     of = Counter(s.message.sender for s in sent)
     return tuple(of[k] for k in range(1, n + 1))
 
 
 def full_vector(sent: Sent, n: int) -> Vector:
-    """The vector that BSS attaches: the messages known to the sender, and this one."""
+    """Return the vector clock that BSS attaches to a message: it counts the sender's known messages and this one."""
     return counts(sent.past.sent | {sent}, n)
 
 
 def group_counts(sent: frozenset[Sent]) -> dict[tuple[Group, int], int]:
-    """How many of the messages each process has sent in each group; only what is not 0."""
+    """Count the messages in `sent` by (group, sender), omitting zeros."""
     return Counter((s.message.dests | {s.message.sender}, s.message.sender) for s in sent)
 
 
 def group_counts_at(sent: Sent) -> dict[tuple[Group, int], int]:
-    """What BSS attaches: the messages known to the sender, and this one."""
+    """Return the counts that BSS attaches to a message: those of the sender's known messages and this one."""
     return group_counts(sent.past.sent | {sent})
 
 
 def counters(T: Clocks) -> dict[tuple[Group, int], int]:
-    """The components of the vectors that are not 0."""
+    """Return the non-zero components of group vector clocks, by (group, process)."""
     return {(g, x): c for g, T_g in T for x, c in enumerate(T_g, 1) if c}

@@ -10,7 +10,7 @@ from .registry import claim
 
 
 def before(sent: Sent, length: int) -> Iterator[Sent]:
-    """The messages whose sends lead to `sent` by a causal chain of at most `length` messages, `sent` included."""
+    """Yield the messages from which a causal chain of at most `length` messages, counting `sent`, leads to `sent`."""
     past, sender = sent.past, sent.message.sender
     yield from (m for m in past.sent if m.message.sender == sender)
     if length > 1:
@@ -21,7 +21,7 @@ def before(sent: Sent, length: int) -> Iterator[Sent]:
 
 
 def in_order(process: int, past: Past, length: int) -> bool:
-    """Whether the deliveries at `process` respect the chains of at most `length` messages."""
+    """Return whether the deliveries at `process` respect all causal chains of at most `length` messages."""
     here = past.delivered_at(process)
     return all(
         m.id in here

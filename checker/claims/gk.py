@@ -1,7 +1,9 @@
-"""Claims of Gambhire and Kshemkalyani (HiPC 2000) as named properties.
+"""Claims of Gambhire and Kshemkalyani (GK, HiPC 2000), who order only messages that depend on each other.
 
-MCV and ECV are computed from the past by the words of Definition 5 (gk_events.py), not taken from the model. A plain
-claim speaks of the state after all steps of its last event (GK-14a), one with "-msg" of what a send attaches (GK-14b).
+The vector ECV counts the events in the causal past EC; MCV delimits the prefix MC whose messages must be delivered
+first. Both are computed from the causal past by Definition 5 (`gk_events`), not taken from the model. The matrices PREV
+and CONC (SP and SC on a packet) count the messages inside and outside MC. A claim is about the state after an event
+(reading GK-14a); one that ends in "-msg" is about the control information that a send attaches (GK-14b).
 """
 
 from __future__ import annotations
@@ -48,7 +50,7 @@ def sends_are_in_MC(process: int, past: Past) -> bool:
 
 @claim("C-GK-L1", "gk", statement="MCV(e) <= ECV(e), and every event on which e depends is within MCV(e), for all e")
 def definition_5_meets_definition_3(process: int, past: Past) -> bool:
-    """Lemma 1 at all events (GK-6a)."""
+    """Lemma 1, read as a statement about all events (GK-6a)."""
     ECV, MCV = clocks(process, past)[-1]
     depends_on = semantic_past(process, past, len(past.events))
     return within(MCV, ECV) and all(p <= MCV.get(q, 0) for q, p in depends_on)
@@ -60,13 +62,13 @@ def definition_5_meets_definition_3(process: int, past: Past) -> bool:
     statement="at sends and internal events e, MCV(e) <= ECV(e), and MCV(e) includes every event on which e depends",
 )
 def definition_5_meets_definition_3_at_sends(process: int, past: Past) -> bool:
-    """Lemma 1 without deliveries (GK-6b)."""
+    """Lemma 1, read as a statement about all events except deliveries (GK-6b)."""
     return kind_of_last(past) == "delivery" or definition_5_meets_definition_3(process, past)
 
 
 @claim("C-GK-D45", "gk", statement="Definitions 4 and 5 define the same MCV")
 def definitions_agree(process: int, past: Past) -> bool:
-    """Section 3.1 (GK-17)."""
+    """Section 3.1, which presents both definitions as equivalent (GK-17)."""
     return clocks(process, past, definition=4)[-1] == clocks(process, past)[-1]
 
 
@@ -95,7 +97,7 @@ def MCV_is_known(process: int, state: GKState, past: Past) -> bool:
 
 @claim("C-GK-PR2", "gk", statement="MCV and SENT_PREV do not decrease")
 def MCV_does_not_decrease(process: int, before: GKState, after: GKState, past: Past) -> bool:
-    """Property 2, for Definition 5 and for what the model keeps."""
+    """Property 2, for the MCV of Definition 5 and for the MCV and PREV that the model stores."""
     *_, old, new = clocks(process, past)
     kept = all(a <= b for a, b in zip(before.MCV, after.MCV, strict=True))
     return within(old.MCV, new.MCV) and kept and not_more(counts(before.PREV), counts(after.PREV))
@@ -110,7 +112,7 @@ def matrices_count_the_past(process: int, state: GKState, past: Past) -> bool:
 
 @claim("C-GK-L2-msg", "gk", statement="on a copy, SENT_PREV + SENT_CONC = SENT_ECV before the send")
 def copy_counts_the_past(packet: Packet, past: Past) -> bool:
-    """Lemma 2."""
+    """Lemma 2, for the matrices on a packet."""
     SP, SC, *_ = packet.control
     known = known_pasts(packet.sender, past)
     return total(SP, SC) == sent_within(known, clocks(packet.sender, past)[-1].ECV, len(SP))
@@ -125,7 +127,7 @@ def PREV_counts_MC(process: int, state: GKState, past: Past) -> bool:
 
 @claim("C-GK-L3-msg", "gk", statement="SENT_PREV on a copy counts exactly the other messages sent up to MCV")
 def PREV_of_a_copy_counts_MC(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
-    """Lemma 3, of a send."""
+    """Lemma 3, for the matrices that a send attaches."""
     known, MCV = before_the_last(process, past), clocks(process, past)[-1].MCV
     expected = sent_within(known, MCV, len(before.DELIV))
     return all(counts(control.SP) == expected for control in attached(model, before, event, past))
@@ -140,7 +142,7 @@ def CONC_counts_the_rest(process: int, state: GKState, past: Past) -> bool:
 
 @claim("C-GK-L4-msg", "gk", statement="SENT_CONC on a copy counts exactly the other messages sent after MCV (GK-15b)")
 def CONC_of_a_copy_counts_the_rest(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
-    """Lemma 4, of a send."""
+    """Lemma 4, for the matrices that a send attaches, not counting the new message."""
     known, (ECV, MCV), n = before_the_last(process, past), clocks(process, past)[-1], len(before.DELIV)
     expected = difference(sent_within(known, ECV, n), sent_within(known, MCV, n))
     return all(counts(control.SC) == expected for control in attached(model, before, event, past))
@@ -152,7 +154,7 @@ def CONC_of_a_copy_counts_the_rest(model: Any, process: int, before: GKState, ev
     statement="SENT_CONC on a copy counts exactly the messages sent after MCV, possibly including its own (GK-15a)",
 )
 def CONC_of_a_copy_counts_its_own(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
-    """Lemma 4, of a send."""
+    """Lemma 4, for the matrices that a send attaches, counting the new message."""
     known, (ECV, MCV), n = known_pasts(process, past), clocks(process, past)[-1], len(before.DELIV)
     expected = difference(sent_within(known, ECV, n), sent_within(known, MCV, n))
     return all(counts(control.SC) == expected for control in attached(model, before, event, past))
@@ -166,7 +168,7 @@ def matrices_are_those_of_RST(process: int, state: GKState, past: Past) -> bool:
 
 @claim("C-GK-RST-msg", "gk", statement="a copy of a send with MCV = ECV carries RST's matrix as SENT_PREV, no more")
 def copy_is_that_of_RST(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
-    """Section 2; MCV by Definition 5, or by GK-12b."""
+    """Section 2, with MCV by Definition 5, or by reading GK-12b. RST is Raynal, Schiper and Toueg."""
     ECV, MCV = clocks(process, past)[-1]
     if MCV != ECV and model.precedence == "a":
         return True
@@ -180,8 +182,8 @@ def copy_is_that_of_RST(model: Any, process: int, before: GKState, event: Any, p
     statement="a copy waits only for messages in the prefix MC of its send, and for older ones on its channel",
 )
 def only_MC_is_enforced(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
-    """Section 3.4: false causality is enforced inside MC x MC only. A copy to d waits for what column d of SP asks for;
-    a FIFO channel delivers the sender's own older messages to d first in any case."""
+    """Section 3.4: false causality is enforced inside MC x MC only. A copy to d waits for the messages in column d of
+    SP; a FIFO channel delivers the sender's own older messages to d first in any case."""
     if not isinstance(event, Message):
         return True
     MCV, n = clocks(process, past)[-1].MCV, len(before.DELIV)
@@ -198,12 +200,12 @@ def size_of_a_copy(model: Any, packet: Packet) -> bool:
 
 
 def kind_of_last(past: Past) -> str:
-    """send | delivery | internal; empty for the initial event."""
+    """Return "send", "delivery" or "internal" for the last local event; "" for the initial event."""
     return past.events[-1].kind if past.events else ""
 
 
 def attached(model: Any, before: GKState, event: Any, past: Past) -> list[GKControl]:
-    """What the last event of `past` attached to its copies; nothing when it is no send."""
+    """Return the control information on each copy that the last event of `past` sent; empty if it is no send."""
     if not isinstance(event, Message):
         return []
     return [packet.control for packet in model.emission(before, event, past.events[-1].depends_on).packets]

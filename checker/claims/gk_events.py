@@ -1,6 +1,7 @@
-"""Events, the semantic relation and the vectors of Gambhire and Kshemkalyani (HiPC 2000), computed from the past alone.
+"""The definitions of Gambhire and Kshemkalyani (HiPC 2000), computed from causal pasts, independently of the model.
 
-ECV counts events; MCV is that of Definition 5 or 4; GK-20a counts the false causality that they leave.
+An event *depends* on those that the application names; *false causality* is happens-before without dependence. The
+vector ECV counts the events in the causal past EC. MCV delimits the prefix MC whose messages must be delivered first.
 """
 
 from __future__ import annotations
@@ -16,13 +17,13 @@ from precede.models.rst import incremented, maximum
 Event = tuple[int, int]
 """(process, number); numbers count the events of a process from 1."""
 Vector = Mapping[int, int]
-"""process -> number of events; 0 for a process that is not in it."""
+"""A number of events for each process; a missing process counts as 0."""
 Counts = tuple[tuple[int, ...], ...]
-"""[j-1][l-1]: a number of messages from j to l."""
+"""A matrix whose cell [j-1][l-1] counts messages from j to l."""
 
 
 class Clocks(NamedTuple):
-    """The vectors of one event."""
+    """The vectors ECV and MCV of one event."""
 
     ECV: Vector
     MCV: Vector
@@ -37,8 +38,7 @@ class Known(NamedTuple):
 
 
 class WeakPairs(NamedTuple):
-    """Counts of false causality: pairs of events of which the second happens after the first without depending on
-    it."""
+    """The numbers of event pairs in which the second happens after the first without depending on it (`->w`)."""
 
     MC: int
     """Inside MC x MC."""
@@ -47,18 +47,18 @@ class WeakPairs(NamedTuple):
 
 
 def send_event(sent: Sent) -> Event:
-    """The send of a message."""
+    """Return the event that sent a message."""
     return sent.message.sender, len(sent.past.events) + 1
 
 
 def just_sent(sent: Sent) -> Past:
-    """The past of its sender up to the send, included."""
+    """Return the causal past of the sender just after the send."""
     return sent.past.after_send(sent.message, sent.depends_on, sent.earlier)
 
 
 @lru_cache(maxsize=100_000)
 def semantic_past(process: int, past: Past, number: int) -> frozenset[Event]:
-    """The events on which event `number` of `process` depends, over messages too (Definition 1, read as GK-10a)."""
+    """Return the events on which event `number` of `process` depends, also via messages (Definition 1, GK-10a)."""
     if number == 0:
         return frozenset()
     event, before = past.events[number - 1], frozenset[Event]()
@@ -72,7 +72,7 @@ def semantic_past(process: int, past: Past, number: int) -> frozenset[Event]:
 
 @lru_cache(maxsize=100_000)
 def clocks(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
-    """The vectors of the initial event of `process` and of all its events after it; MCV by Definition 4 or 5."""
+    """Return the vectors of the initial event and of each later event of `process`; MCV by Definition 4 or 5."""
     found = [Clocks({}, {})]
     for number, event in enumerate(past.events, 1):
         ECV, MCV = {**found[-1].ECV, process: number}, found[-1].MCV
@@ -86,17 +86,17 @@ def clocks(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
 
 
 def latest(left: Vector, right: Vector) -> dict[int, int]:
-    """The componentwise maximum."""
+    """Return the componentwise maximum."""
     return {q: max(left.get(q, 0), right.get(q, 0)) for q in left.keys() | right.keys()}
 
 
 def within(left: Vector, right: Vector) -> bool:
-    """Whether no component of `left` is larger."""
+    """Return whether `left` <= `right` in every component."""
     return all(number <= right.get(q, 0) for q, number in left.items())
 
 
 def known_pasts(process: int, past: Past) -> dict[int, Past]:
-    """For each process, its own causal past at the last of its events that this past contains."""
+    """Return, for each process, its own causal past at the last of its events that `past` contains."""
     known = {}
     for sent in sorted(past.sent, key=lambda sent: sent.message.number):
         known[sent.message.sender] = just_sent(sent)
@@ -104,12 +104,12 @@ def known_pasts(process: int, past: Past) -> dict[int, Past]:
 
 
 def before_the_last(process: int, past: Past) -> dict[int, Past]:
-    """The same, as it was before the last event, which is no delivery."""
+    """Like `known_pasts`, but without the last event of `process`, which must not be a delivery."""
     return {**known_pasts(process, past), process: past._replace(events=past.events[:-1])}
 
 
 def known_events(process: int, past: Past) -> dict[Event, Known]:
-    """The events of the causal past of the last event, itself included (EC)."""
+    """Return EC: the events in the causal past of the last event, including itself."""
     return {
         (q, number): Known(event, clocks(q, of_q)[number], semantic_past(q, of_q, number))
         for q, of_q in known_pasts(process, past).items()
@@ -118,14 +118,14 @@ def known_events(process: int, past: Past) -> dict[Event, Known]:
 
 
 def weak_pairs(process: int, past: Past) -> WeakPairs:
-    """The amount of false causality (GK-20a) for the last event e of `past`: the pairs of `->w` in MC(e) x MC(e),
-    which is enforced on a message of e, and in EC(e) x EC(e), which ordinary causal order enforces."""
+    """Measure false causality (reading GK-20a) at the last event e of `past`: the pairs of `->w` in MC(e) x MC(e),
+    which a message of e enforces, and in EC(e) x EC(e), which ordinary causal order enforces."""
     events, (ECV, MCV) = known_events(process, past), clocks(process, past)[-1]
     return WeakPairs(weak_pairs_within(MCV, events), weak_pairs_within(ECV, events))
 
 
 def weak_pairs_within(prefix: Vector, events: Mapping[Event, Known]) -> int:
-    """The pairs of `->w` among the first prefix[q] events of every process q."""
+    """Count the pairs of `->w` among the first prefix[q] events of every process q."""
     pairs = 0
     for (q, number), (_, clocks, depends_on) in events.items():
         if number <= prefix.get(q, 0):
@@ -135,7 +135,7 @@ def weak_pairs_within(prefix: Vector, events: Mapping[Event, Known]) -> int:
 
 
 def sent_within(known: Mapping[int, Past], prefix: Vector, n: int) -> Counts:
-    """The messages that n processes have sent in their first prefix[j] events."""
+    """Return the matrix of the messages that each of the `n` processes j has sent in its first prefix[j] events."""
     rows = []
     for j in range(1, n + 1):
         events = known[j].events[: prefix.get(j, 0)] if j in known else ()
@@ -146,7 +146,7 @@ def sent_within(known: Mapping[int, Past], prefix: Vector, n: int) -> Counts:
 
 @lru_cache(maxsize=100_000)
 def SENT_of_RST(process: int, past: Past, n: int) -> Counts:
-    """The matrix SENT of RST after the same events (models/rst.py, s2 and d4, d5)."""
+    """Return the matrix SENT that Raynal, Schiper and Toueg (RST) have after the same events (steps s2, d4, d5)."""
     SENT: Counts = ((0,) * n,) * n
     for event in past.events:
         if event.kind == "send" and event.sent:
@@ -158,20 +158,20 @@ def SENT_of_RST(process: int, past: Past, n: int) -> Counts:
 
 
 def counts(matrix: Matrix) -> Counts:
-    """The numbers of messages, also where the model keeps identities (GK-2c)."""
+    """Convert a model's matrix to counts; under reading GK-2c its cells hold message ids instead."""
     return tuple(tuple(map(size, row)) for row in matrix)
 
 
 def total(left: Matrix, right: Matrix) -> Counts:
-    """The sum of two matrices."""
+    """Return the sum of two matrices, as counts."""
     return tuple(tuple(map(sum, zip(*rows, strict=True))) for rows in zip(counts(left), counts(right), strict=True))
 
 
 def difference(left: Counts, right: Counts) -> Counts:
-    """The difference of two matrices."""
+    """Return `left` - `right`, cell by cell."""
     return tuple(tuple(a - b for a, b in zip(*rows, strict=True)) for rows in zip(left, right, strict=True))
 
 
 def not_more(left: Counts, right: Counts) -> bool:
-    """Whether no number in `left` is larger."""
+    """Return whether `left` <= `right` in every cell."""
     return all(a <= b for rows in zip(left, right, strict=True) for a, b in zip(*rows, strict=True))

@@ -1,4 +1,7 @@
-"""Gambhire and Kshemkalyani: their definitions and lemmas under other readings, as properties."""
+"""The definitions and lemmas of Gambhire and Kshemkalyani under alternative readings, as properties.
+
+A *reading*, such as GK-6c, is one interpretation of an ambiguous passage. `gk_events` defines ECV, MCV and MC.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,7 @@ def definition_5_meets_definition_3_at_send_events(process: int, past: Past) -> 
     "C-GK-D1", "gk", statement="the semantic relation is part of happens-before, if e ->s f means that f depends on e"
 )
 def dependencies_go_forward(process: int, past: Past) -> bool:
-    """Definition 1 as its second half has it (GK-10a)."""
+    """Definition 1, following its second half (GK-10a)."""
     ECV = clocks(process, past)[-1].ECV
     number = len(past.events)
     return all(p <= ECV.get(q, 0) and (q, p) != (process, number) for q, p in semantic_past(process, past, number))
@@ -48,13 +51,13 @@ def dependencies_go_forward(process: int, past: Past) -> bool:
     statement="the semantic relation is part of happens-before, if e ->s f means that e depends on f",
 )
 def dependencies_go_backward(process: int, past: Past) -> bool:
-    """Definition 1 as its first words have it (GK-10b): the relation then points backwards in time."""
+    """Definition 1, following its first words (GK-10b): the relation then points backwards in time."""
     return not past.events or past.events[-1].depends_on == 0
 
 
 @claim("C-GK-E1-transitive", "gk", statement="E1 gives the same answer if indirect dependencies count too")
 def latest_transitive_is_enough(process: int, past: Past) -> bool:
-    """Dependencies over messages and back (GK-11b); at sends and internal events."""
+    """Step E1, at sends and internal events, if dependencies via other processes count too (GK-11b)."""
     if kind_of_last(past) in ("", "delivery"):
         return True
     number, MCV = len(past.events), clocks(process, past)[-2].MCV.get(process, 0)
@@ -69,7 +72,7 @@ def latest_transitive_is_enough(process: int, past: Past) -> bool:
     "dependency",
 )
 def latest_is_enough_for_a_set(process: int, past: Past) -> bool:
-    """A set of direct dependencies, known by its latest event alone (GK-11c): it may hold every event before that."""
+    """Step E1 if only the latest of a set of direct dependencies is known (GK-11c): any earlier event may be in it."""
     if kind_of_last(past) in ("", "delivery"):
         return True
     MCV = clocks(process, past)[-1].MCV
@@ -79,21 +82,21 @@ def latest_is_enough_for_a_set(process: int, past: Past) -> bool:
 
 
 def counted_up_to(process: int, past: Past, prefix: Vector, n: int) -> Counts:
-    """The messages within `prefix`, without the one that the last event sends."""
+    """Return the matrix of the messages sent within `prefix`, without the one that the last event sends."""
     known = before_the_last if kind_of_last(past) == "send" else known_pasts
     return sent_within(known(process, past), prefix, n)
 
 
 @claim("C-GK-L2-before", "gk", statement="just before e, SENT_PREV + SENT_CONC = SENT_ECV of e, its message left out")
 def matrices_count_the_past_before(process: int, before: GKState, past: Past) -> bool:
-    """Lemma 2 (GK-14c)."""
+    """Lemma 2, read as a statement about the state just before an event (GK-14c)."""
     ECV = clocks(process, past)[-1].ECV
     return total(before.PREV, before.CONC) == counted_up_to(process, past, ECV, len(before.DELIV))
 
 
 @claim("C-GK-L3-before", "gk", statement="just before e, SENT_PREV counts the messages up to MCV(e), its own left out")
 def PREV_counts_MC_before(process: int, before: GKState, past: Past) -> bool:
-    """Lemma 3 (GK-14c)."""
+    """Lemma 3, read as a statement about the state just before an event (GK-14c)."""
     MCV = clocks(process, past)[-1].MCV
     return counts(before.PREV) == counted_up_to(process, past, MCV, len(before.DELIV))
 
@@ -104,14 +107,14 @@ def PREV_counts_MC_before(process: int, before: GKState, past: Past) -> bool:
     statement="just before e, SENT_CONC counts the messages in (MCV(e), ECV(e)], except that of e",
 )
 def CONC_counts_the_rest_before(process: int, before: GKState, past: Past) -> bool:
-    """Lemma 4 (GK-14c)."""
+    """Lemma 4, read as a statement about the state just before an event (GK-14c)."""
     (ECV, MCV), n = clocks(process, past)[-1], len(before.DELIV)
     rest = difference(counted_up_to(process, past, ECV, n), counted_up_to(process, past, MCV, n))
     return counts(before.CONC) == rest
 
 
 def smallest_MCV(process: int, past: Past) -> Vector:
-    """The smallest vector that meets Definition 3 at the last event (GK-18c)."""
+    """Return the smallest vector that satisfies Definition 3 at the last event (reading GK-18c)."""
     smallest: dict[int, int] = {}
     for q, p in semantic_past(process, past, len(past.events)):
         smallest[q] = max(p, smallest.get(q, 0))
@@ -139,7 +142,7 @@ def definition_5_is_the_smallest(process: int, past: Past) -> bool:
 
 @claim("C-GK-PR2-smallest", "gk", statement="from one send of a process to the next the smallest MCV does not decrease")
 def smallest_MCV_does_not_decrease(process: int, past: Past) -> bool:
-    """Property 2 for the smallest MCV, which Figure 3 could not keep in matrices that only grow."""
+    """Property 2 for the smallest MCV. If it fails, the growing matrices of Figure 3 cannot track that MCV."""
     sends = [number for number, event in enumerate(past.events, 1) if event.kind == "send"]
     if len(sends) < 2 or sends[-1] != len(past.events):
         return True
@@ -149,7 +152,7 @@ def smallest_MCV_does_not_decrease(process: int, past: Past) -> bool:
 
 @claim("C-GK-DS-smallest", "gk", statement="the smallest MC of a send holds the sends of its deliveries")
 def smallest_MC_is_a_prefix(process: int, past: Past) -> bool:
-    """What is said between Definitions 4 and 5, for the smallest MCV."""
+    """The remark between Definitions 4 and 5, for the smallest MCV."""
     if kind_of_last(past) != "send":
         return True
     smallest = smallest_MCV(process, past)

@@ -1,4 +1,8 @@
-"""How much false causality Gambhire and Kshemkalyani leave (GK-20): pairs of events, waits, and waits beside RST."""
+"""Properties that measure the false causality left by the algorithm of Gambhire and Kshemkalyani (GK).
+
+*False causality* orders messages that do not depend on each other. It is counted in pairs of events (GK-20a), in
+needless waits (GK-20b), and against the waits of Raynal, Schiper and Toueg (RST, GK-20c). See `gk_events` for MC.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from .registry import claim
 
 
 def asked_for(SP: tuple[tuple[int, ...], ...], d: int, past: Past) -> frozenset[MessageId]:
-    """The messages that d must wait for according to SP: the first SP[k][d] from each k to d in `past`."""
+    """Return the messages that the matrix `SP` makes `d` wait for: the first SP[k][d] from each k to d in `past`."""
     found: set[MessageId] = set()
     for k, row in enumerate(SP, 1):
         of_k = sorted(id for id in past.to(d) if id[0] == k)
@@ -24,8 +28,8 @@ def asked_for(SP: tuple[tuple[int, ...], ...], d: int, past: Past) -> frozenset[
 
 
 def in_vain(model: Any, before: GKState, event: Any, past: Past) -> dict[int, frozenset[MessageId]]:
-    """The messages that each copy of a send asks for although its send does not depend on theirs: destination ->
-    messages. Empty when the event is no send; `past` is that after it."""
+    """Return, by destination, the messages that each copy of a send waits for although the send does not depend on
+    them. Empty if the event is no send. `past` is the causal past after the event."""
     sent = past.events[-1].sent if past.events else None
     if not isinstance(event, Message) or sent is None:
         return {}
@@ -36,7 +40,7 @@ def in_vain(model: Any, before: GKState, event: Any, past: Past) -> dict[int, fr
 
 
 def held_back_by_RST(process: int, sent: Sent, past: Past) -> frozenset[MessageId]:
-    """The messages for which RST would have had a copy wait at `process`; `past` is that after its delivery."""
+    """Return the messages for which RST would still delay a copy at `process`; `past` includes its delivery."""
     return sent.past.to(process) - past.delivered_at(process)
 
 
@@ -61,31 +65,31 @@ def no_pairs(process: int, past: Past) -> bool:
 
 @claim("C-GK-FC-wait-0", "gk", statement="a copy must wait for no message on which its send does not depend")
 def no_false_wait(model: Any, before: GKState, event: Any, past: Past) -> bool:
-    """False waits (GK-20b)."""
+    """Test for any false wait (GK-20b)."""
     return not any(in_vain(model, before, event, past).values())
 
 
 @claim("C-GK-FC-wait-1", "gk", statement="a copy must wait for at most one message on which its send does not depend")
 def false_waits_of_one(model: Any, before: GKState, event: Any, past: Past) -> bool:
-    """False waits by length (GK-20b)."""
+    """Bound the false waits of a copy by one (GK-20b)."""
     return all(len(vain) <= 1 for vain in in_vain(model, before, event, past).values())
 
 
 @claim("C-GK-FC-wait-2", "gk", statement="a copy must wait for at most two messages on which its send does not depend")
 def false_waits_of_two(model: Any, before: GKState, event: Any, past: Past) -> bool:
-    """False waits by length (GK-20b)."""
+    """Bound the false waits of a copy by two (GK-20b)."""
     return all(len(vain) <= 2 for vain in in_vain(model, before, event, past).values())
 
 
 @claim("C-GK-FC-rst-msg", "gk", statement="a copy waits only for messages for which it would also wait in RST")
 def asks_no_more_than_RST(packet: Packet, past: Past) -> bool:
-    """Waits beside RST on the same schedule (GK-20c): what waits in GK waits in RST."""
+    """Compare with RST on the same schedule (GK-20c): a copy that waits in GK also waits in RST."""
     SP = counts(packet.control.SP)
     return not_more(SP, SENT_of_RST(packet.sender, past, len(SP)))
 
 
 @claim("C-GK-FC-rst", "gk", statement="no copy is delivered for which RST would still wait")
 def waits_as_long_as_RST(process: int, event: Any, past: Past) -> bool:
-    """The other way round: where it is false, GK saves a wait."""
+    """The converse: a counterexample is a run in which GK saves a wait."""
     sent = sent_of(event, past)
     return not isinstance(event, Packet) or sent is None or not held_back_by_RST(process, sent, past)

@@ -1,4 +1,9 @@
-"""The claims of Jang, Park, Cho, Yoon, IEEE FTDCS 1997, about states, copies and steps."""
+"""Claims of Jang, Park, Cho and Yoon (IEEE FTDCS 1997) about states, copies (packets) and steps.
+
+CI is a set of tuples (k, t, D): message t of sender k must still reach each d in D. Each such pair of a message and d
+is a *fact*. A copy carries CI_m and its delivery constraints DC_m; DLV[k] is the last message delivered from k. S1 to
+S3 and R1 to R9 are the paper's send and receive steps. `redundancy_type` defines the five types of facts.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ Tuples = Iterable[tuple[int, int, frozenset[int]]]
 
 @claim("C-J-I1", "jang", statement="if DLV_i[j] = t, process i has delivered every message from j up to timestamp t")
 def all_up_to_the_last_are_delivered(process: int, state: Any, past: Past) -> bool:
-    """Section 4.1, DLV."""
+    """Section 4.1, the meaning of DLV."""
     last = [max(value, default=0) if isinstance(value, frozenset) else value for value in state.DLV]
     return all(
         (s.id, process) in past.delivered
@@ -33,7 +38,7 @@ def all_up_to_the_last_are_delivered(process: int, state: Any, past: Past) -> bo
     statement="if CI_i[k] has (t, D) with d in D, then d delivers the next message of i after message t of k",
 )
 def later_messages_are_constrained(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Section 4.1, CI: a send constrains its copies by R1, and a delivery obeys the constraints of its copy."""
+    """Section 4.1, the meaning of CI: a send constrains its copies by R1, and a delivery obeys those constraints."""
     if isinstance(event, Packet):
         tested: frozenset[Any] = model.tested(event)
         return tested & past.to(process) <= past.delivered_at(process)
@@ -84,7 +89,7 @@ def destinations_are_in_one_tuple_of_a_copy(packet: Packet) -> bool:
 
 @claim("C-J-R2", "jang", statement="S2, R4, R5 and R6 alone remove everything redundant: no other step has to")
 def four_steps_are_enough(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Section 4.3: the facts that are left without S3, R8 and R9 are of type 1."""
+    """Section 4.3: the facts that remain without S3, R8 and R9 are all required (type 1)."""
     alone = replace(model, strike_older="b", empty_tuples="c")
     own = event[:2] if isinstance(event, Message) else None
     return not any(type_of(fact, process, past) for fact in facts_after(alone, before, event) if fact[0] != own)
@@ -96,7 +101,7 @@ def four_steps_are_enough(model: Any, process: int, before: Any, event: Any, pas
     statement='CI has no "just delivered" fact: none about a message that this process has delivered',
 )
 def no_just_delivered(model: Any, process: int, state: Any, past: Past) -> bool:
-    """Type 2, R4."""
+    """Facts of type 2, which R4 removes."""
     return has_none(2, model.state_facts(state), process, past)
 
 
@@ -104,13 +109,13 @@ def no_just_delivered(model: Any, process: int, state: Any, past: Past) -> bool:
     "C-J-R2-3", "jang", statement='CI has no "already delivered" fact: none about a known delivery at another process'
 )
 def no_already_delivered(model: Any, process: int, state: Any, past: Past) -> bool:
-    """Type 3, R5 and R6."""
+    """Facts of type 3, which R5 and R6 remove."""
     return has_none(3, model.state_facts(state), process, past)
 
 
 @claim("C-J-R2-4", "jang", statement='CI has no "just replaced" fact: none that a later message of this process covers')
 def no_just_replaced(model: Any, process: int, state: Any, past: Past) -> bool:
-    """Type 4, S2."""
+    """Facts of type 4, which S2 removes."""
     return has_none(4, model.state_facts(state), process, past)
 
 
@@ -120,7 +125,7 @@ def no_just_replaced(model: Any, process: int, state: Any, past: Past) -> bool:
     statement='CI has no "already replaced" fact: none that a later message of another process covers',
 )
 def no_already_replaced(model: Any, process: int, state: Any, past: Past) -> bool:
-    """Type 5, R5 and R6."""
+    """Facts of type 5, which R5 and R6 remove."""
     return has_none(5, model.state_facts(state), process, past)
 
 
@@ -140,19 +145,19 @@ def nothing_redundant_is_sent(model: Any, packet: Packet, past: Past) -> bool:
 
 @claim("C-J-B1", "jang", statement="a component of CI has at most n - 1 tuples, empty ones included")
 def components_are_small(state: Any) -> bool:
-    """Section 6.1, J-11a."""
+    """Section 6.1, counting empty tuples too (reading J-11a). A component is the set of tuples of one sender."""
     return largest_component(state.CI) <= len(state.DLV) - 1
 
 
 @claim("C-J-B1-nonempty", "jang", statement="a component of CI has at most n - 1 tuples whose D is not empty")
 def nonempty_components_are_small(state: Any) -> bool:
-    """Section 6.1, J-11b."""
+    """Section 6.1, not counting empty tuples (reading J-11b)."""
     return largest_component((k, t, D) for k, t, D in state.CI if D) <= len(state.DLV) - 1
 
 
 @claim("C-J-B1-msg", "jang", statement="a component of CI_m has at most n - 1 tuples")
 def components_of_copies_are_small(model: Any, before: Any, event: Any) -> bool:
-    """Section 6.1, J-11a; a claim about sends, since a copy alone does not say how many processes there are."""
+    """Section 6.1 (J-11a). It is checked at sends, since a copy alone does not reveal the number of processes."""
     if not isinstance(event, Message):
         return True
     packets = (packet for step in steps_of(model.send(before, event)) for packet in step.packets)
@@ -160,7 +165,7 @@ def components_of_copies_are_small(model: Any, before: Any, event: Any) -> bool:
 
 
 def type_of(fact: Fact, process: int, past: Past) -> int | None:
-    """The type of redundant information (Section 3) that `fact` is at `process`; None: it is required, type 1."""
+    """Classify `fact` at `process` (Section 3): 2 or 3 if delivered, 4 or 5 if replaced, None if required (type 1)."""
     message, d = fact
     if fact in past.delivered:
         return 2 if d == process else 3
@@ -171,12 +176,12 @@ def type_of(fact: Fact, process: int, past: Past) -> int | None:
 
 
 def has_none(type: int, facts: Iterable[Fact], process: int, past: Past) -> bool:
-    """Whether no fact is redundant in this way."""
+    """Return whether none of the facts has this `redundancy_type`."""
     return all(type_of(fact, process, past) != type for fact in facts)
 
 
 def has_latest(CI: Tuples, past: Past) -> bool:
-    """Whether the latest message of each sender of `past` has a tuple in CI."""
+    """Return whether `CI` has a tuple for the latest message of each sender in `past`."""
     latest: dict[int, int] = {}
     for s in past.sent:
         latest[s.message.sender] = max(s.shown.number, latest.get(s.message.sender, 0))
@@ -184,22 +189,22 @@ def has_latest(CI: Tuples, past: Past) -> bool:
 
 
 def has_no_duplicates(CI: Tuples) -> bool:
-    """Whether each destination is in one tuple of each sender at most."""
+    """Return whether each destination is in at most one tuple of each sender."""
     named = [(k, d) for k, _, D in CI for d in D]
     return len(named) == len(set(named))
 
 
 def largest_component(CI: Tuples) -> int:
-    """The number of tuples of the sender that has the most."""
+    """Return the largest number of tuples that one sender has in `CI`."""
     return max(Counter(k for k, _, _ in CI).values(), default=0)
 
 
 def facts_after(model: Any, before: Any, event: Message | Packet) -> frozenset[Fact]:
-    """The facts of CI after `model` sends or receives in the state `before`, over all its alternatives."""
+    """Return the facts in CI after `model` sends or receives in the state `before`, over all its alternatives."""
     steps = model.receive(before, event) if isinstance(event, Packet) else model.send(before, event)
     return frozenset(fact for step in steps_of(steps) for fact in model.state_facts(step.state))
 
 
 def steps_of(steps: Any) -> Iterator[Step]:
-    """The alternatives."""
+    """Yield the alternative steps in a model's return value: None, one `Step`, or several."""
     yield from [steps] if isinstance(steps, Step) else steps or ()

@@ -1,6 +1,6 @@
-"""Which step of Jang et al. removes which type of information (J-15).
+"""Checks which step of the algorithm of Jang et al. removes which type of redundant information (question J-15).
 
-A fact is what CI, CI_m or the tuple of the message itself says; a step removes it when it is not there after it.
+A *fact* (m, d), "d must still get m", is stated by a tuple of CI, of CI_m or of the message itself. See `jang`.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from .registry import claim
 
 
 class Removal(NamedTuple):
-    """`step` (S2, R4, R5, R6 or R8) removes `fact`, which is of this type after the event; None: it is required."""
+    """The step `step` (S2, R4, R5, R6 or R8) removes `fact`, whose `redundancy_type` after the event is `type`."""
 
     step: str
     fact: Fact
@@ -27,7 +27,7 @@ class Removal(NamedTuple):
 
 
 def removals(model: Jang, process: int, before: JangState, event: Any, past: Past) -> Iterator[Removal]:
-    """What the steps of one event remove, in each of its alternatives; `past` is that after the event."""
+    """Yield the facts that each step of an event removes, in each alternative. `past` is the past after the event."""
     found: Iterator[tuple[str, frozenset[Fact]]] = iter(())
     if isinstance(event, Message):
         found = removed_by_send(model, before, event)
@@ -38,14 +38,14 @@ def removals(model: Jang, process: int, before: JangState, event: Any, past: Pas
 
 
 def removed_by_send(model: Jang, before: JangState, message: Message) -> Iterator[tuple[str, frozenset[Fact]]]:
-    """S2; S3 deletes tuples without facts."""
+    """Yield the facts that S2 removes. S3 deletes only tuples without facts."""
     for step in steps_of(model.send(before, message)):
         after: Any = step.state
         yield "S2", model.state_facts(before) - model.state_facts(after)
 
 
 def removed_by_receive(model: Jang, before: JangState, packet: Packet) -> Iterator[tuple[str, frozenset[Fact]]]:
-    """R4, which does not insert the receiver; R5, R6 and R8. R9 deletes tuples without facts."""
+    """Yield the facts that R4 (which omits the receiver), R5, R6 and R8 remove. R9 deletes only empty tuples."""
     i, _, CI, _ = before
     k, t, Dests = packet.message
     own = frozenset({(k, t, Dests if model.inserted == "c" else Dests - {i})})
@@ -62,12 +62,12 @@ def removed_by_receive(model: Jang, before: JangState, packet: Packet) -> Iterat
 
 
 def facts(CI: Tuples) -> frozenset[Fact]:
-    """What the tuples say."""
+    """Return the facts (message, destination) that the tuples state."""
     return frozenset(((k, t), d) for k, t, D in CI for d in D)
 
 
 def removes_only(step: str, types: set[int], *event: Any) -> bool:
-    """Whether everything that this step removes is of one of these types."""
+    """Return whether every fact that `step` removes has one of these redundancy types."""
     return all(removal.type in types for removal in removals(*event) if removal.step == step)
 
 
@@ -104,5 +104,5 @@ def R5_and_R6_remove_nothing_required(model: Any, process: int, before: Any, eve
 
 @claim("C-J-R2-R8", "jang", statement="R8 removes nothing")
 def R8_removes_nothing(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Section 4.3 (J-4)."""
+    """Section 4.3, on whether R8 is needed (question J-4)."""
     return removes_only("R8", set(), model, process, before, event, past)

@@ -1,7 +1,7 @@
 """Ways to count the items ("dependents") and bytes on one copy in the algorithm of Jang et al. (question J-20).
 
-The byte model: 4 a timestamp, 2 a process id. "core" is CI_m and DC_m; "full" also the message's sender, timestamp and
-Dests.
+A timestamp takes 4 bytes and a process id 2. The *core* size covers the control information, CI_m and DC_m (see
+`jang`); the *full* size adds the message's sender, timestamp and Dests. PRS is Prakash, Raynal and Singhal.
 """
 
 from __future__ import annotations
@@ -17,35 +17,35 @@ PRS_DEPENDENT = 6
 
 
 class Counted(NamedTuple):
-    """The dependents of a copy by the variants of J-20."""
+    """The number of dependents on a copy, under each reading of J-20."""
 
     tuples: int
-    """a: the tuples of CI_m."""
+    """J-20a: the tuples of CI_m."""
     pairs: int
-    """b: those, and the pairs of DC_m."""
+    """J-20b: the tuples of CI_m and the pairs of DC_m."""
     nonempty: int
-    """c: the tuples of CI_m whose D is not empty."""
+    """J-20c: the tuples of CI_m whose D is not empty."""
 
 
 class Bytes(NamedTuple):
     """The bytes of CI_m and DC_m, for three ways to encode the sender of a tuple."""
 
     free: int
-    """It is the position of the component."""
+    """The sender costs nothing, because the position of the component implies it."""
     per_tuple: int
-    """In every tuple."""
+    """The sender is stored in every tuple."""
     per_sender: int
-    """Once for each sender that has a tuple."""
+    """The sender is stored once for all its tuples."""
 
 
 def dependents(packet: Packet) -> Counted:
-    """The counts."""
+    """Count the dependents on a copy in all three ways."""
     CI, DC = packet.control
     return Counted(len(CI), len(CI) + len(DC), sum(bool(D) for _, _, D in CI))
 
 
 def core(packet: Packet) -> Bytes:
-    """The bytes of CI_m and DC_m."""
+    """Return the size of CI_m and DC_m in each encoding."""
     CI, DC = packet.control
     free = sum(4 + 2 * len(D) for _, _, D in CI) + 6 * len(DC)
     return Bytes(free, free + 2 * len(CI), free + 2 * len({k for k, _, _ in CI}))
@@ -53,13 +53,13 @@ def core(packet: Packet) -> Bytes:
 
 @claim("C-J-20-core", "jang", statement="control_bytes counts CI_m and DC_m, with no bytes for the sender of a tuple")
 def bytes_are_core(model: Any, packet: Packet) -> bool:
-    """Which convention `precede sizes jang` has."""
+    """Check the convention for bytes that `precede sizes jang` uses."""
     return bool(model.control_bytes(packet) == core(packet).free)
 
 
 @claim("C-J-20-units", "jang", statement="control_units counts the tuples of CI, empty ones included (J-20a)")
 def units_are_tuples(model: Any, packet: Packet) -> bool:
-    """Which count `precede sizes jang` has."""
+    """Check the convention for units that `precede sizes jang` uses."""
     return bool(model.control_units(packet) == dependents(packet).tuples)
 
 
@@ -69,7 +69,7 @@ def units_are_tuples(model: Any, packet: Packet) -> bool:
     statement="tuples take at least 6 bytes each on average, as in PRS, if sender ids cost nothing",
 )
 def dependents_are_largest_free(packet: Packet) -> bool:
-    """Section 6.2, dependent size: RST smallest, PRS next, Jang largest; of every copy, not of the mean."""
+    """Section 6.2: dependents are smallest in RST, larger in PRS, largest here. Checked per copy, not on the mean."""
     return core(packet).free >= PRS_DEPENDENT * dependents(packet).tuples
 
 
@@ -79,7 +79,7 @@ def dependents_are_largest_free(packet: Packet) -> bool:
     statement="tuples take at least 6 bytes each on average, as in PRS, if each has its sender id",
 )
 def dependents_are_largest_per_tuple(packet: Packet) -> bool:
-    """The same."""
+    """Section 6.2, with the sender stored in every tuple."""
     return core(packet).per_tuple >= PRS_DEPENDENT * dependents(packet).tuples
 
 
@@ -89,7 +89,7 @@ def dependents_are_largest_per_tuple(packet: Packet) -> bool:
     statement="tuples take at least 6 bytes each on average, as in PRS, if each sender is named once",
 )
 def dependents_are_largest_per_sender(packet: Packet) -> bool:
-    """The same."""
+    """Section 6.2, with each sender stored once."""
     return core(packet).per_sender >= PRS_DEPENDENT * dependents(packet).tuples
 
 
@@ -99,6 +99,6 @@ def dependents_are_largest_per_sender(packet: Packet) -> bool:
     statement="a copy takes at least 6 bytes for each non-empty tuple, as in PRS, if sender ids cost nothing",
 )
 def dependents_are_largest_nonempty(packet: Packet) -> bool:
-    """The same with J-20c."""
+    """Section 6.2, counting only non-empty tuples (J-20c)."""
     CI_bytes = sum(4 + 2 * len(D) for _, _, D in packet.control.CI if D)
     return CI_bytes >= PRS_DEPENDENT * dependents(packet).nonempty

@@ -1,8 +1,9 @@
-"""The claims of Kshemkalyani, Singhal, Distributed Computing 11(2), 1998, about states, copies and local steps.
+"""Claims of Kshemkalyani and Singhal (KS, Distributed Computing 11(2), 1998) about states, copies and local steps.
 
-A fact says "d must still get message m"; a causally later send to d *covers* it. TS(i) is the newest clock of sender i
-in a set of entries, and nd_i the number of destinations that its entries name. A claim about causal paths is checked
-event by event, by comparing the entries that reach an event with those that leave it.
+A process stores entries ((sender, clock), Dests) in LOG, and a copy of a message carries them in O_M. Each d in Dests
+is a *fact*, "d must still get this message"; a causally later send to d *covers* it. TS(i) is the newest clock of
+sender i in a set of entries, and nd_i the number of destinations that its entries name. A claim about causal paths is
+checked event by event, by comparing the entries that reach an event with those that leave it.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ from .ks_sets import (
 from .registry import claim
 
 SAME_STATE = ("ks", "ks-hardware", "ks-complement")
-"""The models whose state is that of KS."""
+"""The models that have the same process state as KS."""
 
 
 @claim("C-KS-L1", *SAME_STATE, statement="a destination is in at most one entry of each sender in LOG")
@@ -44,7 +45,7 @@ def destinations_are_in_one_entry(state: Any) -> bool:
 
 @claim("C-KS-L1-msg", "ks", statement="a destination is in at most one entry of each sender in O_M")
 def destinations_are_in_one_entry_of_a_copy(packet: Packet) -> bool:
-    """Lemma 1, of O_M."""
+    """Lemma 1, for O_M."""
     return not repeated(packet.control)
 
 
@@ -57,13 +58,13 @@ def ts_never_decreases(before: Any, after: Any) -> bool:
 
 @claim("C-KS-L3", *SAME_STATE, statement="TS(i, LOG) is the number of the newest message of i in the causal past")
 def ts_is_the_newest_known(state: Any, past: Past) -> bool:
-    """Lemma 3: TS never decreases along a path, for pasts only grow along it."""
+    """Lemma 3: TS never decreases along a causal path, because causal pasts only grow along it."""
     return known_numbers(past) == numbers(state.LOG)
 
 
 @claim("C-KS-L3-msg", "ks", statement="TS(i, O_M) is the number of the newest message of i in the past of the send")
 def ts_of_a_copy_is_the_newest_known(packet: Packet, past: Past) -> bool:
-    """Lemma 3, of O_M before RCV(3)."""
+    """Lemma 3, for O_M before step RCV(3)."""
     return known_numbers(past) == numbers(packet.control)
 
 
@@ -76,7 +77,7 @@ def entries_only_shrink(process: int, before: Any, event: Any, after: Any, past:
 
 @claim("C-KS-L5", "ks", statement="no event adds a destination to an entry, in LOG or on a copy")
 def entries_only_shrink_along_edges(model: Any, process: int, before: Any, event: Any, after: Any, past: Past) -> bool:
-    """Lemma 5: from LOG to the copies, from a copy to LOG, and from LOG to LOG. No entry: no Dests."""
+    """Lemma 5, from LOG to the copies, from a copy to LOG, and from LOG to LOG. A missing entry counts as empty."""
     earlier, sent = dict(before.LOG), sent_of(event, past)
     if isinstance(event, Message):
         earlier[event[:2]] = event.dests
@@ -91,7 +92,7 @@ def entries_only_shrink_along_edges(model: Any, process: int, before: Any, event
 
 @claim("C-KS-L6", "ks", statement="a fact that an event is the first to drop was in LOG just before the event")
 def first_dropped_facts_were_stored(model: Any, process: int, before: Any, event: Any, after: Any, past: Past) -> bool:
-    """Lemma 6: a delivery stores what its copy is the first to bring; a send drops only what LOG has."""
+    """Lemma 6: a delivery stores every fact that is new on its copy; a send drops only facts that LOG has."""
     sent = sent_of(event, past)
     if sent is None:
         return True
@@ -111,7 +112,7 @@ def empty_entries_are_the_newest(state: Any) -> bool:
 
 @claim("C-KS-L7-msg", "ks", statement="an empty entry is the newest of its sender in O_M")
 def empty_entries_of_a_copy_are_the_newest(packet: Packet) -> bool:
-    """Lemma 7, of O_M."""
+    """Lemma 7, for O_M."""
     return all(D or t == ts(packet.control)[s] for (s, t), D in packet.control)
 
 
@@ -121,7 +122,7 @@ def empty_entries_of_a_copy_are_the_newest(packet: Packet) -> bool:
     statement="if LOG lacks a message but has a newer one of its sender, no fact about it is required",
 )
 def missing_entries_are_empty_ones(state: Any, past: Past) -> bool:
-    """Section 4.2, explicit or implied (KS-19b): without an entry the message is delivered or guaranteed everywhere."""
+    """Section 4.2, allowing implied entries (KS-19b): a message without one is delivered or guaranteed everywhere."""
     return not unstated(state.LOG, past.required())
 
 
@@ -131,13 +132,13 @@ def missing_entries_are_empty_ones(state: Any, past: Past) -> bool:
     statement="if O_M lacks a message but has a newer one of its sender, no fact about it is required",
 )
 def missing_entries_of_a_copy_are_empty_ones(packet: Packet, past: Past) -> bool:
-    """The same of O_M."""
+    """Section 4.2, allowing implied entries (KS-19b), for O_M."""
     return not unstated(packet.control, required_on(packet, past))
 
 
 @claim("C-KS-IMPL-literal", *SAME_STATE, statement="if LOG has an entry of i it has all entries of older messages of i")
 def older_entries_are_there(state: Any) -> bool:
-    """Section 4.2 as printed (KS-19a)."""
+    """Section 4.2, taken literally (reading KS-19a)."""
     stored = {st for st, _ in state.LOG}
     return all((s, older) in stored for s, t in stored for older in range(1, t))
 
@@ -164,7 +165,7 @@ def nothing_is_missing_on_a_copy(model: Any, packet: Packet, past: Past) -> bool
 
 @claim("C-KS-C1", "ks", "ks-hardware", statement="a send to d carries to d every fact of which it is a fixed point")
 def facts_reach_their_fixed_points(model: Any, packet: Packet, past: Past) -> bool:
-    """Corollary 1."""
+    """Corollary 1: a copy to d carries every required fact about d."""
     return {(m, d) for m, d in past.required() if d == packet.to} <= carried(model, packet)
 
 
@@ -187,13 +188,13 @@ def nothing_is_redundant_on_a_copy(model: Any, packet: Packet, past: Past) -> bo
 
 @claim("C-KS-T7", *SAME_STATE, statement="LOG holds the facts that the propagation constraints require, and no others")
 def what_is_stored_is_optimal(model: Any, state: Any, past: Past) -> bool:
-    """Theorem 7, of LOG."""
+    """Theorem 7, for LOG."""
     return past.required() == stored(model, state)
 
 
 @claim("C-KS-T7-msg", "ks", "ks-complement", statement="O_M holds the facts that the constraints require, no others")
 def what_is_carried_is_optimal(model: Any, packet: Packet, past: Past) -> bool:
-    """Theorem 7, of O_M."""
+    """Theorem 7, for O_M."""
     return required_on(packet, past) == carried(model, packet)
 
 
@@ -205,7 +206,7 @@ def entries_are_bounded(state: Any) -> bool:
 
 @claim("C-KS-S1-msg", "ks", statement="0 <= nd_i <= n, and O_M has at most n entries of each sender")
 def entries_of_a_copy_are_bounded(before: Any, event: Any) -> bool:
-    """The same of every copy that is delivered."""
+    """Section 6.2, for every copy that is delivered."""
     return not isinstance(event, Packet) or bounded(event.control, len(before.SR))
 
 
@@ -217,13 +218,13 @@ def empty_entries_leave_room(state: Any) -> bool:
 
 @claim("C-KS-S2-msg", "ks", statement="nd_i < n where O_M has an empty entry of i")
 def empty_entries_of_a_copy_leave_room(before: Any, event: Any) -> bool:
-    """The same of every copy that is delivered."""
+    """Section 6.2, for every copy that is delivered."""
     return not isinstance(event, Packet) or with_room(event.control, len(before.SR))
 
 
 @claim("C-KS-S3", *SAME_STATE, statement="the sum of nd_i of LOG is at most n^2 and the least possible")
 def storage_is_the_least_possible(state: Any, past: Past) -> bool:
-    """Section 6.2: a pair (sender, destination) for each required fact."""
+    """Section 6.2: LOG needs one pair (sender, destination) for each required fact."""
     return sum(nd(state.LOG).values()) == pairs(past.required()) <= len(state.SR) ** 2
 
 
@@ -245,7 +246,7 @@ def encoding_halves_the_bound(model: Any, packet: Packet) -> bool:
     statement="with hardware multicast, the extra facts on a copy are only about the destinations of its message",
 )
 def overhead_is_on_the_multicast_only(model: Any, packet: Packet, past: Past) -> bool:
-    """Section 4.5; that it does not spread is C-KS-T7 of the stored facts."""
+    """Section 4.5. C-KS-T7 checks that the extra facts do not spread into the logs."""
     others = packet.message.dests - {packet.to}
     return required_on(packet, past) == {(m, d) for m, d in carried(model, packet) if d not in others}
 
@@ -283,7 +284,7 @@ def deliveries_are_ordered(process: int, past: Past) -> bool:
     statement="fixed points of one fact are concurrent: no later send to d precedes its delivery",
 )
 def fixed_points_are_concurrent(process: int, event: Any, past: Past) -> bool:
-    """Section 3.2. By definition no fixed point precedes an FP2, so only an FP2 before the FP1 has to be ruled out."""
+    """Section 3.2. By definition no fixed point precedes an FP2 (covering send), so rule out FP2 before FP1."""
     sent = sent_of(event, past)
     if not isinstance(event, Packet) or sent is None:
         return True

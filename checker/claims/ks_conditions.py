@@ -1,7 +1,7 @@
-"""The necessary and the sufficient conditions of Kshemkalyani and Singhal, Section 3.3 (KS-11), on facts and edges.
+"""The necessary and the sufficient conditions of Kshemkalyani and Singhal (Section 3.3) for propagating a fact.
 
-Sufficient condition 1 is printed without a negation: Deliver_d(M) happens at or before the event. Claims that end in
-"-printed" take it so (KS-11a), the others negate it (KS-11b).
+A *fact* says "d must still get M". Sufficient condition 1 is printed without a negation: Deliver_d(M) happens at or
+before the event. Claims that end in "-printed" take it literally (reading KS-11a); the others negate it (KS-11b).
 """
 
 from __future__ import annotations
@@ -19,17 +19,17 @@ Facts = frozenset[Fact]
 
 
 def known(past: Past) -> Facts:
-    """Every "d in M.Dests" that has been sent."""
+    """Return the fact (M, d) for every message M in `past` and each of its destinations d."""
     return frozenset((s.id, d) for s in past.sent for d in s.message.dests)
 
 
 def delivered(past: Past) -> Facts:
-    """The facts whose messages are delivered at or before the last event (the first condition)."""
+    """Return the facts whose messages are delivered at or before the last event (condition 1)."""
     return known(past) & past.delivered
 
 
 def covered(past: Past) -> Facts:
-    """The facts for which a later send to the same destination lies in the past (the second condition)."""
+    """Return the facts for which a later send to the same destination lies in the past (condition 2)."""
     return frozenset(
         (s.id, d)
         for s in past.sent
@@ -39,29 +39,29 @@ def covered(past: Past) -> Facts:
 
 
 def necessary(past: Past) -> Facts:
-    """What must not be propagated from here."""
+    """Return the facts that the necessary conditions forbid propagating from here."""
     return delivered(past) | covered(past)
 
 
 def sufficient(past: Past) -> Facts:
-    """What must be propagated from here, condition 1 negated."""
+    """Return the facts that the sufficient conditions demand propagating from here, with condition 1 negated."""
     return known(past) - delivered(past) - covered(past)
 
 
 def sufficient_as_printed(past: Past) -> Facts:
-    """What must be propagated from here, condition 1 as printed."""
+    """Return the facts that the sufficient conditions demand propagating from here, with condition 1 as printed."""
     return delivered(past) - covered(past)
 
 
 def on_copy(facts: Facts, packet: Packet) -> Facts:
-    """The facts for one copy of a send: a fact about one of the destinations goes only to that destination."""
+    """Restrict `facts` to one copy of a send: a fact about one of the destinations goes only to that destination."""
     others = packet.message.dests - {packet.to}
     return frozenset(fact for fact in facts if fact[1] not in others)
 
 
 def keeps_order(packet: Packet, past: Past, sufficient: Callable[[Past], Facts]) -> bool:
-    """Whether the Delivery Condition, on the facts that a copy must carry, delivers all earlier messages to its
-    destination first. By induction (Theorem 1) a message that is waited for comes after all before it."""
+    """Return whether the Delivery Condition, on the facts that `demanded` puts on a copy, delivers all earlier messages
+    to its destination first. By induction (Theorem 1) an awaited message follows all its own predecessors."""
     first = {(m, d) for m, d in sufficient(past) if d == packet.to}
     waited_for = {s for s in past.sent if (s.id, packet.to) in first | past.delivered}
     ordered = {s.id for s in waited_for}.union(*(s.past.to(packet.to) for s in waited_for))
@@ -91,7 +91,7 @@ def needed_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
     statement="the facts that the sufficient conditions demand make a copy wait for all its causal predecessors",
 )
 def needed_facts_order(packet: Packet, past: Past) -> bool:
-    """Theorem 1, of one copy."""
+    """Theorem 1, for one copy."""
     return keeps_order(packet, past, sufficient)
 
 

@@ -1,4 +1,8 @@
-"""Entries of Kshemkalyani and Singhal, headers and empty ones included (KS-17b), and which of two loses d (KS-12)."""
+"""Claims about whole log entries of Kshemkalyani and Singhal, rather than single facts. See `ks` for the notation.
+
+They ask whether every entry, even an empty one, is needed (Theorem 7 under reading KS-17b), and whether step SND(3)
+removes a duplicate destination from the older or the newer entry (KS-12). The *header* of an entry is its message id.
+"""
 
 from __future__ import annotations
 
@@ -13,12 +17,12 @@ from .registry import claim
 
 
 def headers(entries: Entries) -> set[MessageId]:
-    """The messages that have an entry; the initial entries are of no message."""
+    """Return the ids of the messages that have an entry; the initial entries belong to no message."""
     return {st for st, _ in entries if st[1]}
 
 
 def has_only_needed(entries: Entries, required: frozenset[Fact], past: Past) -> bool:
-    """Whether there are entries exactly for the messages with a required fact and for each sender's newest known
+    """Return whether there are entries exactly for the messages with a required fact and for each sender's newest known
     message. A sender without a known message has its initial entry."""
     newest = known_numbers(past)
     initial = {s for (s, t), _ in entries if not t}
@@ -29,30 +33,30 @@ def has_only_needed(entries: Entries, required: frozenset[Fact], past: Past) -> 
     "C-KS-T7-entries", "ks", statement="LOG has the entries with a required fact, the newest of each sender, no others"
 )
 def entries_are_needed(state: Any, past: Past) -> bool:
-    """Theorem 7, of entries (KS-17b)."""
+    """Theorem 7, for the entries of LOG (KS-17b)."""
     return has_only_needed(state.LOG, past.required(), past)
 
 
 @claim("C-KS-T7-entries-msg", "ks", statement="so has O_M")
 def entries_of_a_copy_are_needed(packet: Packet, past: Past) -> bool:
-    """Theorem 7, of entries (KS-17b)."""
+    """Theorem 7, for the entries of O_M (KS-17b)."""
     return has_only_needed(packet.control, required_on(packet, past), past)
 
 
 @claim("C-KS-T7-headers", "ks", statement="LOG has an entry of a message only where one of its facts is required")
 def headers_are_needed(state: Any, past: Past) -> bool:
-    """The same without the newest entry of each sender, which may be empty; initial entries are left out."""
+    """Theorem 7, with no exception for a sender's newest entry, which may be empty. Initial entries are ignored."""
     return headers(state.LOG) == {m for m, _ in past.required()}
 
 
 @claim("C-KS-T7-headers-msg", "ks", statement="so has O_M")
 def headers_of_a_copy_are_needed(packet: Packet, past: Past) -> bool:
-    """The same of O_M."""
+    """Like `headers_are_needed`, for O_M."""
     return headers(packet.control) == {m for m, _ in required_on(packet, past)}
 
 
 def named_twice(before: Any, event: Message) -> Iterator[tuple[MessageId, int]]:
-    """The pairs (message, d) in which an entry for an earlier own message names a destination d of the new message."""
+    """Yield (message, d) where the entry of an earlier message of the sender names a destination d of the new one."""
     j = event.sender
     yield from ((st, d) for st, D in before.LOG if st[0] == j for d in D & event.dests)
 
@@ -63,7 +67,7 @@ def named_twice(before: Any, event: Message) -> Iterator[tuple[MessageId, int]]:
     statement="if a send leaves two entries of the sender that name d, d is removed from the older",
 )
 def the_older_loses(before: Any, event: Any, after: Any) -> bool:
-    """SND(3) and SND(4), as Section 4.3 has them (KS-12b)."""
+    """SND(3) and SND(4), as Section 4.3 states them (KS-12b)."""
     if not isinstance(event, Message):
         return True
     left = facts(after.LOG)
@@ -85,7 +89,7 @@ def the_newer_loses(before: Any, event: Any, after: Any) -> bool:
 
 @claim("C-KS-SND3-newer-T3", "ks", statement="LOG would keep all required facts if d were removed from the newer entry")
 def the_newer_may_lose(before: Any, event: Any, after: Any, past: Past) -> bool:
-    """What KS-12a would do to Theorem 3, in one step."""
+    """Check whether Theorem 3 would survive one step under reading KS-12a."""
     if not isinstance(event, Message):
         return True
     twice = set(named_twice(before, event))

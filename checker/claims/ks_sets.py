@@ -1,4 +1,7 @@
-"""The quantities in the claims of Kshemkalyani and Singhal: TS, nd_i, facts, and the entries that leave an event."""
+"""Computes the quantities that the claims of Kshemkalyani and Singhal refer to, from sets of log entries.
+
+An *entry* ((s, t), Dests) is about message t of sender s. Each d in Dests is a *fact*: "d must still get it".
+"""
 
 from __future__ import annotations
 
@@ -9,23 +12,23 @@ from precede.checker.history import MessageId, Past, Sent, required_on_copy
 from precede.models import Fact, Message, Packet, Step
 
 Entries = Iterable[tuple[MessageId, frozenset[int]]]
-"""LOG or O_M: ((s, t), Dests)."""
+"""The entries ((s, t), Dests) of a process's LOG, or of the set O_M that a copy carries."""
 
 
 def stored(model: Any, state: Any) -> frozenset[Fact]:
-    """What LOG says explicitly, as the model reads it."""
+    """Return the facts that a state's LOG holds explicitly, according to the model."""
     found: frozenset[Fact] = model.state_facts(state)
     return found
 
 
 def carried(model: Any, packet: Packet) -> frozenset[Fact]:
-    """What O_M says explicitly, as the model reads it."""
+    """Return the facts that a packet's O_M holds explicitly, according to the model."""
     found: frozenset[Fact] = model.packet_facts(packet)
     return found
 
 
 def ts(entries: Entries) -> dict[int, int]:
-    """TS: sender -> the newest clock that has an entry."""
+    """Return the paper's TS: for each sender, the newest clock that has an entry."""
     newest: dict[int, int] = {}
     for (s, t), _ in entries:
         newest[s] = max(t, newest.get(s, t))
@@ -33,32 +36,32 @@ def ts(entries: Entries) -> dict[int, int]:
 
 
 def numbers(entries: Entries) -> dict[int, int]:
-    """TS without the initial entries."""
+    """Like `newest_clocks`, without the initial entries."""
     return {s: t for s, t in ts(entries).items() if t}
 
 
 def known_numbers(past: Past) -> dict[int, int]:
-    """Sender -> the number of its newest message in the past."""
+    """Return, for each sender, the number of its newest message in the causal past."""
     return ts((s.id, s.message.dests) for s in past.sent)
 
 
 def facts(entries: Entries) -> frozenset[Fact]:
-    """What the entries say explicitly."""
+    """Return the facts (message, destination) that the entries state explicitly."""
     return frozenset((st, d) for st, D in entries for d in D)
 
 
 def repeated(entries: Entries) -> bool:
-    """Whether a destination is in two entries of one sender."""
+    """Return whether a destination is in two entries of one sender."""
     return pairs(facts(entries)) < len(facts(entries))
 
 
 def pairs(of: Iterable[Fact]) -> int:
-    """How many pairs of a sender and a destination the facts speak of."""
+    """Count the distinct pairs (sender, destination) in the facts."""
     return len({(m[0], d) for m, d in of})
 
 
 def nd(entries: Entries) -> dict[int, int]:
-    """Section 6.2: sender -> the size of the union of the Dests of its entries."""
+    """Return the paper's nd_i (Section 6.2): for each sender, the size of the union of the Dests of its entries."""
     union: dict[int, frozenset[int]] = {}
     for (s, _), D in entries:
         union[s] = union.get(s, frozenset()) | D
@@ -66,36 +69,36 @@ def nd(entries: Entries) -> dict[int, int]:
 
 
 def bounded(entries: Entries, n: int) -> bool:
-    """Whether nd_i and the number of entries of i are at most n, for every i."""
+    """Return whether nd_i and the number of entries of i are at most `n`, for every sender i."""
     senders = [s for (s, _), _ in entries]
     return all(size <= n and senders.count(s) <= n for s, size in nd(entries).items())
 
 
 def with_room(entries: Entries, n: int) -> bool:
-    """Whether nd_i < n for every i that has an empty entry."""
+    """Return whether nd_i < `n` for every sender i that has an empty entry."""
     sizes = nd(entries)
     return all(D or sizes[s] < n for (s, _), D in entries)
 
 
 def unstated(entries: Entries, required: frozenset[Fact]) -> set[MessageId]:
-    """Messages with required facts that have no entry, although a newer message of their sender has."""
+    """Return the messages that have required facts but no entry, although a newer message of their sender has one."""
     newest, stored = ts(entries), {st for st, _ in entries}
     return {m for m, _ in required if m not in stored and m[1] < newest.get(m[0], 0)}
 
 
 def required_on(packet: Packet, past: Past) -> frozenset[Fact]:
-    """The facts required on a copy, its message left out; `past` is that before the send."""
+    """Return the facts required on a copy, except about its own message. `past` is the past before the send."""
     return required_on_copy(Sent(packet.message, past), packet.to)
 
 
 def sent_of(event: Any, past: Past) -> Sent | None:
-    """The message that is sent or received, with the past before its send."""
+    """Find in `past` the message that `event` sends or receives; None if it is not there."""
     message = event.message if isinstance(event, Packet) else event
     return next((s for s in past.sent if s.shown == message), None)
 
 
 def known_before(process: int, event: Any, past: Past) -> frozenset[MessageId]:
-    """The messages in the past of the process before the event; `past` is that after it."""
+    """Return the messages in the process's causal past before the event, given `past`, its past after the event."""
     this, earlier = sent_of(event, past), []
     for s in past.sent:
         sent_here = s.message.sender == process and (s != this or isinstance(event, Packet))
@@ -105,7 +108,7 @@ def known_before(process: int, event: Any, past: Past) -> frozenset[MessageId]:
 
 
 def edges_of(model: Any, before: Any, message: Message) -> Iterator[Entries]:
-    """What leaves a send: each O_M, and LOG after it."""
+    """Yield the sets of entries that leave a send: the new LOG, and the O_M of each copy."""
     steps: Any = model.send(before, message)
     for step in [steps] if isinstance(steps, Step) else steps or ():
         after: Any = step.state

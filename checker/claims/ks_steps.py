@@ -1,6 +1,7 @@
-"""Lemmas of Kshemkalyani and Singhal between the numbered steps of SND and RCV (KS-21b), and of O_M in RCV (KS-21c).
+"""Checks the lemmas of Kshemkalyani and Singhal inside the procedures SND and RCV. See `ks` for the notation.
 
-The steps are those of the model with its readings; KS-16b, which has several outcomes, is looked at in each.
+They are checked for LOG between the numbered steps (reading KS-21b), and for O_M during RCV (KS-21c). The steps follow
+the model's readings. In-place deletion (KS-16b) has several outcomes, and all of them are checked.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ class Received(NamedTuple):
 
 
 def logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]]:
-    """LOG before the event and after each numbered step that changes it: SND(3), SND(4), SND(5), RCV(4), RCV(5)."""
+    """Yield, per outcome, LOG before the event and after each step that changes it: SND(3) to (5), or RCV(4), (5)."""
     LOG: Log = dict(before.LOG)
     if isinstance(event, Message):
         struck = {st: D - event.dests for st, D in LOG.items()}
@@ -40,13 +41,13 @@ def logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]]:
 
 
 def after_RCV3(before: Any, packet: Packet) -> Log:
-    """O_M after RCV(3)."""
+    """Return O_M after RCV(3)."""
     k, tk, Dests = packet.message
     return {mt: D - {before.j} for mt, D in {**dict(packet.control), (k, tk): Dests}.items()}
 
 
 def after_RCV4(model: Any, before: Any, packet: Packet) -> Iterator[tuple[Received, Received]]:
-    """LOG and O_M after loop 1 of RCV(4), and after loop 2."""
+    """Yield, for each outcome, LOG and O_M after loop 1 of RCV(4), and after loop 2."""
     LOG, O_M = dict(before.LOG), after_RCV3(before, packet)
     delete = marked if model.deletion == "a" else in_place
     for deleted in delete(model.redundant(LOG, O_M)):
@@ -57,13 +58,13 @@ def after_RCV4(model: Any, before: Any, packet: Packet) -> Iterator[tuple[Receiv
 
 
 def has_newest_empty(entries: Log) -> bool:
-    """Whether only the newest entry of a sender is empty (Lemma 7)."""
+    """Return whether every empty entry is the newest of its sender (Lemma 7)."""
     newest = ts(entries.items())
     return all(D or t == newest[s] for (s, t), D in entries.items())
 
 
 def sets_of_O_M(model: Any, before: Any, event: Any) -> Iterator[tuple[Log, Log]]:
-    """O_M after RCV(3), and what is left of it after RCV(4)."""
+    """Yield, for each outcome, O_M after RCV(3) and its remainder after RCV(4)."""
     if isinstance(event, Packet):
         for _, merged in after_RCV4(model, before, event):
             yield after_RCV3(before, event), merged.O_M

@@ -1,4 +1,4 @@
-"""Claims of the papers as named properties: a function for each, found by its id."""
+"""The registry of the papers' claims: the decorator `claim` stores each predicate in `CLAIMS` under its id."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ Judge = Callable[..., bool]
 
 @dataclass(frozen=True)
 class Claim:
-    """A claim about states, packets or local steps of some models (models/papers/README.md).
+    """A claim about the states, packets or local steps of some models (models/papers/README.md).
 
-    `judge` answers whether it is true; the names of its parameters say of what: model, process, state, past; or model,
-    packet, past; or model, process, before, event, after, past (`precede.checker.properties.KINDS`).
+    `judge` is the predicate. Its parameter names select the kind of property: model, process, state, past; or model,
+    packet, past; or model, process, before, event, after, past (see `PARAMETERS_BY_KIND`).
     """
 
     id: str

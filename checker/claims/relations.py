@@ -1,7 +1,7 @@
-"""Causal order when arrivals (X-1a) or extra messages (SA-12b) also count for happens-before, and chains of extra
-messages that wait for each other (SA-18).
+"""Claims about wider happens-before relations, which also count arrivals (X-1a) or extra messages (SA-12b).
 
-The checker's causal pasts know only deliveries, so special models keep the additional record.
+*Extra messages* are the control messages of Sanchez and Alvarez; SA-18 asks how long a chain of them can delay a copy.
+The checker's causal pasts record only deliveries, so instrumented models keep the additional history.
 """
 
 from __future__ import annotations
@@ -30,19 +30,19 @@ def no_message_overtakes_by_arrivals(state: Any) -> bool:
     "C-SA-12b", SA_WITNESS, statement="deliveries are in causal order even if extra messages count for happens-before"
 )
 def no_message_overtakes_by_extras(state: Any) -> bool:
-    """Sanchez and Alvarez, Section 3, of a relation that they exclude (models/sa_witness.py)."""
+    """Sanchez and Alvarez, Section 3, for the relation that they exclude (models/sa_witness.py)."""
     return not state.overtaken
 
 
 def chain_asked_for(packet: Packet) -> int:
-    """The extra messages of the longest chain, each asking for the next one, that a copy must wait for."""
+    """Return the length of the longest chain of extra messages, each waiting for the next, that delays a copy."""
     control, counted, _ = packet.control
     return longest_chain(carried_column(control, packet.to), packet.to, counted)
 
 
 @claim("C-SA-18-0", SA_WITNESS, statement="a copy must wait for no extra message")
 def no_chain(packet: Packet) -> bool:
-    """SA-18: if this is false, an extra message alone can hold a copy back."""
+    """A counterexample shows that an extra message alone can delay a copy (SA-18)."""
     return chain_asked_for(packet) == 0
 
 

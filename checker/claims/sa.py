@@ -1,7 +1,8 @@
-"""The claims of Sanchez and Alvarez, DISC 2000, about states, copies and steps.
+"""Claims of Sanchez and Alvarez (SA, DISC 2000), who keep the matrix M small by sending *extra* control messages.
 
-A matrix is a set of constraints: "b must have delivered the first M[a][b] messages of a". It asks b for its column b,
-and for the columns of the messages to b that it counts, since b delivers these only when their columns are satisfied.
+A matrix is a set of constraints: "b must have delivered the first M[a][b] messages of a". It demands of b its column b,
+and the columns carried by the counted messages to b, since b delivers these only when their columns are satisfied.
+DELIV counts the deliveries by sender, and K is the maximum number of non-zero entries that a process allows.
 """
 
 from __future__ import annotations
@@ -23,8 +24,8 @@ Transmitted = tuple[Packet | Signal, ...]
 
 @claim("C-SA-P1", "sa", statement="M1 >= M2 entrywise implies: the constraints of M1 imply those of M2")
 def larger_implies_smaller(before: SAState, after: SAState) -> bool:
-    """Proposition 1, for the matrices before and after a step, in both roles: the fewest deliveries that satisfy M1
-    satisfy M2."""
+    """Proposition 1, for the matrices before and after a step, in both directions: the fewest deliveries that satisfy
+    M1 also satisfy M2."""
     return all(
         all(satisfied(column(M2, p), column(M1, p)) for p in processes(M1))
         for M1, M2 in ((before.M, after.M), (after.M, before.M))
@@ -34,13 +35,13 @@ def larger_implies_smaller(before: SAState, after: SAState) -> bool:
 
 @claim("C-SA-L2", "sa", statement="for every event of a process, the constraints after it imply those before it")
 def after_implies_before(model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
-    """Lemma 2: sends and deliveries of user messages, with the extra messages in the same step, and of extra ones."""
+    """Lemma 2, for sends and deliveries of user messages (with their extra messages) and deliveries of extra ones."""
     return later_implies(before.M, model, process, before, event, after)
 
 
 @claim("C-SA-L3", "sa", statement="the constraints after the delivery of m imply those carried by m")
 def delivered_implies_carried(model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
-    """Lemma 3, deliveries; at the other destinations of a multicast, m itself stands for what it carries."""
+    """Lemma 3, for deliveries. At the other destinations of a multicast, m itself implies the column it carries."""
     if not isinstance(event, Packet):
         return True
     i, Mm = event.sender, event.control
@@ -52,7 +53,7 @@ def delivered_implies_carried(model: SA, process: int, before: SAState, event: E
 
 @claim("C-SA-L3-sent", "sa", statement="the constraints carried by m imply those before Send(m)")
 def carried_implies_sent(model: SA, before: SAState, event: Event, after: SAState) -> bool:
-    """Lemma 3, sends."""
+    """Lemma 3, for sends."""
     if not isinstance(event, Message):
         return True
     transmitted = transmitted_by(model, before, event, after) or ()
@@ -78,7 +79,7 @@ def delivered_implies_extra(model: SA, process: int, event: Event, after: SAStat
 
 @claim("C-SA-P5", "sa", statement="if DELIV_j[i] < x, the x-th message i -> j has not been delivered at j")
 def delivered_are_counted(model: SA, process: int, event: Event, after: SAState) -> bool:
-    """Proposition 5, user and extra messages (SA-16a): the sender's count in the column says which one this is."""
+    """Proposition 5, for user and extra messages (SA-16a). The sender's count in the carried column gives x."""
     if isinstance(event, Message) or (isinstance(event, Signal) and not counts_extras(model)):
         return True
     i = event.sender
@@ -88,7 +89,7 @@ def delivered_are_counted(model: SA, process: int, event: Event, after: SAState)
 
 @claim("C-SA-P5-user", "sa", statement="if DELIV_j[i] < x, the x-th user message i -> j has not been delivered at j")
 def delivered_user_messages_are_counted(process: int, state: SAState, past: Past) -> bool:
-    """Proposition 5, user messages alone (SA-16b)."""
+    """Proposition 5, for user messages only (SA-16b)."""
     here = past.delivered_at(process)
     return all(
         x <= delivered
@@ -104,7 +105,7 @@ def delivered_user_messages_are_counted(process: int, state: SAState, past: Past
     statement="if m must wait for the first x messages from k to i, the x-th of them was sent before m",
 )
 def named_messages_are_sent(model: SA, packet: Packet, past: Past) -> bool:
-    """Used in Theorem 6; judged as long as extra messages, which a past does not show, cannot have been sent."""
+    """A step of Theorem 6. Checked only while no extra message can have been sent, since causal pasts omit them."""
     Mm: Matrix = packet.control
     return extras_possible(model, past, len(Mm)) or all(
         x <= len(user_messages(past, k, i)) for k, row in enumerate(Mm, 1) for i, x in enumerate(row, 1)
@@ -119,7 +120,7 @@ def own_column_is_zero(process: int, state: SAState) -> bool:
 
 @claim("C-SA-COL-rst", "rst", statement="in RST the own column equals DELIV")
 def own_column_is_delivered(process: int, state: RSTState) -> bool:
-    """Section 3, of the algorithm of Raynal, Schiper and Toueg."""
+    """Section 3, about the algorithm of Raynal, Schiper and Toueg."""
     return column(state.SENT, process) == tuple(x if isinstance(x, int) else len(x) for x in state.DELIV)
 
 
@@ -150,7 +151,7 @@ def extras_are_small(model: SA, before: SAState, event: Event, after: SAState) -
 
 
 def later_implies(M: Matrix, model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
-    """Whether the constraints after a step imply those of M, from then on."""
+    """Return whether the constraints after a step, with the deliveries made so far, imply those of `M`."""
     transmitted = transmitted_by(model, before, event, after)
     return transmitted is None or all(
         satisfied(column(M, p), asked(model, before, after.M, transmitted, p, *([after.DELIV] if p == process else [])))
@@ -159,8 +160,8 @@ def later_implies(M: Matrix, model: SA, process: int, before: SAState, event: Ev
 
 
 def transmitted_by(model: SA, before: SAState, event: Any, after: SAState) -> Transmitted | None:
-    """What the step from `before` to `after` transmits; None where it is no step of the model by itself, as when an
-    own copy is delivered at the send."""
+    """Return the packets of the step from `before` to `after`; None if that is not a single step of the model, as when
+    the sender's own copy is delivered within the send."""
     steps: Any = None
     if isinstance(event, Message):
         steps = model.send(before, event)
@@ -173,8 +174,8 @@ def transmitted_by(model: SA, before: SAState, event: Any, after: SAState) -> Tr
 
 
 def asked(model: SA, before: SAState, M: Matrix, transmitted: Transmitted, p: int, *known: Vector) -> Vector:
-    """The deliveries that M demands of p: its column, the columns on those messages to p since `before` that M counts,
-    and the deliveries `known` already."""
+    """Return the deliveries that `M` demands of `p`: the maximum of its column, the columns on the messages to `p`
+    since `before` that `M` counts, and the vectors `known`."""
     i = before.i - 1
     counting = [t for t in transmitted if t.to == p and (isinstance(t, Packet) or counts_extras(model))]
     counted = counting[: max(0, M[i][p - 1] - before.M[i][p - 1])]
@@ -183,28 +184,28 @@ def asked(model: SA, before: SAState, M: Matrix, transmitted: Transmitted, p: in
 
 
 def carried_column(transmitted: Packet | Signal) -> Vector:
-    """The column of its destination that a message carries."""
+    """Return the column that a message carries for its own destination."""
     control = transmitted.control
     return control if isinstance(control[0], int) else column(control, transmitted.to)
 
 
 def counts_extras(model: SA) -> bool:
-    """Whether extra messages count in M."""
+    """Return whether the model's reading counts extra messages in M."""
     return model.extras_counted in ("a", "c")
 
 
 def extras_possible(model: SA, past: Past, n: int) -> bool:
-    """Whether the messages of `past` use enough channels to make some process send an extra message."""
+    """Return whether the messages of `past` use enough channels to make some process send an extra message."""
     channels = {(s.message.sender, d) for s in past.sent for d in s.message.dests}
     least = min(model.threshold(p, n) for p in range(1, n + 1))
     return len(channels) > least or (len(channels) == least and model.exceeded == "b")
 
 
 def user_messages(past: Past, i: int, j: int) -> list[tuple[int, int]]:
-    """The messages of i to j in `past`, in the order of their sends."""
+    """Return the ids of the messages from `i` to `j` in `past`, in the order of their sends."""
     return sorted(s.id for s in past.sent if s.message.sender == i and j in s.message.dests)
 
 
 def processes(M: Matrix) -> range:
-    """1 to n."""
+    """Return the process numbers 1 to n of an n x n matrix."""
     return range(1, len(M) + 1)

@@ -1,4 +1,5 @@
-"""Whether the merge of Sanchez and Alvarez brings back counts that a send had cleared (SA-10)."""
+"""Checks whether merging matrices at a delivery restores counts that a send had cleared (Sanchez and Alvarez,
+SA-10)."""
 
 from __future__ import annotations
 
@@ -15,7 +16,7 @@ from .sa import extras_possible, user_messages
 
 @claim("C-SA-back", "sa", statement="a zero cell becomes non-zero only for a message that was not known before")
 def zeroed_cells_stay_zero(model: SA, process: int, before: SAState, event: Any, after: SAState, past: Past) -> bool:
-    """Judged as long as extra messages, which a past does not show, cannot have been sent."""
+    """Checked only while no extra (control) message can have been sent, since causal pasts omit them."""
     if not isinstance(event, Packet) or extras_possible(model, past, len(before.M)):
         return True
     known = known_before(process, event, past)

@@ -1,6 +1,6 @@
-"""Encodings of the matrix of Sanchez and Alvarez (SA-19), "codable in linear space", in bytes.
+"""Compares three encodings of the sparse matrix of Sanchez and Alvarez, which they call "codable in linear space".
 
-The byte model: 4 a count, 2 a process id. Claims about K speak of K entries at most, as C-SA-SZ has it.
+A count takes 4 bytes and a process id 2. An *entry* is a non-zero cell; a copy has at most K entries (C-SA-SZ).
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from .registry import claim
 
 
 def triples(M: Matrix) -> int:
-    """a: (sender, destination, count) for each entry."""
+    """Return the size of `M` as one triple (sender, destination, count) for each entry (reading SA-19a)."""
     return 8 * entries(M)
 
 
 def grouped(M: Matrix) -> int:
-    """b: for each sender with entries its id, its most frequent count and the destinations that have it; for every
-    other entry of the row the destination and the count."""
+    """Return the size of `M` grouped by sender (SA-19b): for each non-zero row its id, its most frequent count and the
+    destinations that have it, plus destination and count for every other entry."""
     size = 0
     for row in M:
         found = Counter(x for x in row if x)
@@ -32,26 +32,26 @@ def grouped(M: Matrix) -> int:
 
 
 def bitmap(M: Matrix) -> int:
-    """c: a bit for each cell, and the counts of the entries."""
+    """Return the size of `M` as one bit for each cell, plus the counts of the entries (SA-19c)."""
     n = len(M)
     return (n * n + 7) // 8 + 4 * entries(M)
 
 
 @claim("C-SA-19-triples", "sa", statement="triples take at most 8 K bytes")
 def triples_are_linear(model: SA, packet: Packet) -> bool:
-    """SA-19a: linear in n where K is."""
+    """The size of triples (SA-19a) is linear in n if K is."""
     return triples(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
 
 
 @claim("C-SA-19-grouped", "sa", statement="one count for each sender, with exceptions, takes at most 8 K bytes")
 def grouped_is_linear(model: SA, packet: Packet) -> bool:
-    """SA-19b."""
+    """The size of the grouped encoding (SA-19b) is linear in n if K is."""
     return grouped(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
 
 
 @claim("C-SA-19-bitmap", "sa", statement="a bitmap and counts take at most 8 K bytes")
 def bitmap_is_linear(model: SA, packet: Packet) -> bool:
-    """SA-19c: the bitmap itself grows with n^2."""
+    """The same bound for the bitmap encoding (SA-19c), although the bitmap itself grows with n^2."""
     return bitmap(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
 
 
@@ -59,7 +59,7 @@ def bitmap_is_linear(model: SA, packet: Packet) -> bool:
     "C-SA-19-grouped-least", "sa", statement="one count for each sender, with exceptions, never takes more than triples"
 )
 def grouped_is_smaller(packet: Packet) -> bool:
-    """SA-19b beside SA-19a."""
+    """Compare the grouped encoding (SA-19b) with triples (SA-19a)."""
     return grouped(packet.control) <= triples(packet.control)
 
 
@@ -69,5 +69,5 @@ def grouped_is_smaller(packet: Packet) -> bool:
     statement="for a non-zero matrix, a bitmap and counts never take more bytes than triples",
 )
 def bitmap_is_smaller(packet: Packet) -> bool:
-    """SA-19c beside SA-19a."""
+    """Compare the bitmap encoding (SA-19c) with triples (SA-19a)."""
     return not entries(packet.control) or bitmap(packet.control) <= triples(packet.control)

@@ -1,4 +1,4 @@
-"""The lessons of lessons.toml, and their runs as the models take them."""
+"""Load the course's lessons from lessons.toml, and run each lesson's schedule on its model to get a trace."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ SOURCE = "precede teach"
 
 @dataclass(frozen=True)
 class Lesson:
-    """One lesson; the head of lessons.toml explains the fields."""
+    """One lesson. The comment at the top of lessons.toml explains the fields."""
 
     title: str
     algorithm: str
@@ -41,7 +41,7 @@ class Lesson:
 
 @dataclass(frozen=True)
 class Algorithm:
-    """The steps of an algorithm in plain words, by label, and the bounds for exploring it without one of them."""
+    """Plain-language descriptions of an algorithm's steps by label, and the bounds for disabling one."""
 
     bounds: dict[str, Any] = field(default_factory=dict)
     switches: dict[str, str] = field(default_factory=dict)
@@ -49,21 +49,21 @@ class Algorithm:
 
 
 def read_course() -> tuple[list[Lesson], dict[str, Algorithm]]:
-    """The lessons in their order, and their algorithms by name."""
+    """Return the lessons in order, and their algorithms by name."""
     course = tomllib.loads(Path(__file__).with_name("lessons.toml").read_text(encoding="utf-8"))
     lessons = [Lesson(**lesson) for lesson in course["lesson"]]
     return lessons, {one.algorithm: Algorithm(**course["algorithm"].get(one.algorithm, {})) for one in lessons}
 
 
 def model_of(algorithm: str) -> LoadedModel:
-    """A built-in model, or the course's own."""
+    """Load a built-in model, or the course's own model "numbered"."""
     if algorithm != "numbered":
         return load_model(algorithm)
     return replace(load_model(f"{Path(__file__).with_name('numbered.py')}:Numbered"), name=algorithm)
 
 
 def trace_of(lesson: Lesson, model: LoadedModel) -> Trace:
-    """The run of a lesson. It follows a scenario, so that its branches are the other orders of the same messages."""
+    """Return a lesson's trace. It follows a scenario, so its branches reorder the same messages."""
     lines = [line.split() for line in lesson.run]
     scenario = parse_scenario(_script(lines), "of this lesson")
     messages = {message.name: message for message in scenario.messages}
@@ -83,7 +83,7 @@ def trace_of(lesson: Lesson, model: LoadedModel) -> Trace:
 
 
 def with_people(trace: Trace, names: Names) -> Trace:
-    """The trace with these names of messages, and with Ann, Bob and Carol as its processes."""
+    """Return the trace with these message names, and its processes named Ann, Bob and Carol."""
     trace = replace(trace, names=replace(names, processes=PEOPLE[: trace.bounds.processes]))
     if trace.violation is None:
         return trace
@@ -97,7 +97,7 @@ def _number(person: str) -> int:
 
 
 def _script(lines: list[list[str]]) -> str:
-    """The scenario in which everybody sends the same messages, each after the same deliveries."""
+    """Return a scenario in which each process sends the lesson's messages after the same deliveries."""
     script = [f"processes {max(_number(word) for line in lines for word in line if word in PEOPLE)}"]
     for i, (who, verb, name, *rest) in enumerate(lines):
         if verb == "sends":

@@ -1,4 +1,4 @@
-"""The course as HTML files: an index, and one self-contained page for each lesson."""
+"""Render the course as HTML files: an index, and one self-contained page per lesson."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ TITLE = "Causal order in eight runs"
 
 
 def course_pages() -> Iterator[tuple[str, str]]:
-    """The name and the text of each file, the index last."""
+    """Yield the name and contents of each file, the index last."""
     lessons, algorithms = read_course()
     contents = [(f"lesson-{number}.html", lesson.title) for number, lesson in enumerate(lessons, 1)]
     broken: dict[str, list[Document]] = {}

@@ -1,4 +1,4 @@
-"""Break it yourself: for each step that can be switched off, the shortest run that goes wrong without it."""
+"""The course's "break it yourself" runs: the shortest counterexample without each step that can be switched off."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ HARMS = {
     "Delivery": "a message is never delivered",
     "Minimality": "the notes are not exactly those that are needed",
 }
-"""What can go wrong, the worst first."""
+"""A description of each possible failure, the most severe first."""
 
 
 def broken_runs(algorithm: Algorithm, model: LoadedModel) -> Iterator[Document]:
-    """A document for each switch: the shortest run to the worst harm, found by exploring the model without the step."""
+    """Yield a viewer document per switch: the shortest run to the most severe failure without that step."""
     if not algorithm.switches:
         return
     bounds = Bounds(**algorithm.bounds)

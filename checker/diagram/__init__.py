@@ -1,7 +1,7 @@
-"""A trace as a space-time diagram.
+"""Draws a trace as a space-time diagram in SVG.
 
-Rooms: `drawing` (the whole picture), `happenings` (what a step shows where), `layout` (where everything is), `labels`
-(names that do not overlap), `ground`, `marks` and `style` (what is drawn how), `legend`, `elements` (SVG).
+`renderer` assembles the picture. `step_marks` decides which marks a step gets, `layout` positions everything, and
+`labels` places the names. `marks`, `style` and `legend` define the symbols, and `svg` builds the elements.
 """
 
 from .drawing import draw

@@ -1,4 +1,4 @@
-"""A trace as a space-time diagram: one line per process, time to the right, messages as arrows, waits as bars."""
+"""Renders a trace as a space-time diagram: a line per process, time to the right, packets as arrows, waits as bars."""
 
 from __future__ import annotations
 
@@ -35,9 +35,9 @@ LONGEST_HEADING = 500
 
 
 def draw(trace: Trace) -> str:
-    """The diagram as the text of an SVG file: deterministic, self-contained, everything from the trace escaped.
+    """Return the diagram as a deterministic, self-contained SVG document, with all text from the trace escaped.
 
-    Raises UsageError for a run of more than `MOST_STEPS_DRAWN` steps, which nobody could read.
+    Raises UsageError for a run of more than `MAX_STEPS_DRAWN` steps, which would be illegible.
     """
     if len(trace.steps) > MOST_STEPS_DRAWN:
         raise UsageError(
@@ -67,7 +67,7 @@ def draw(trace: Trace) -> str:
 
 
 def _heading(trace: Trace, width: float) -> tuple[list[str], float]:
-    """The lines above the picture, wrapped to its width, and their height."""
+    """Return the heading's elements, wrapped to the width of the picture, and their height."""
     lines = heading(trace)
     violated = next((i for i, content in enumerate(lines) if trace.violation and content.startswith("violates ")), -1)
     found: list[str] = []
@@ -84,7 +84,7 @@ def _heading(trace: Trace, width: float) -> tuple[list[str], float]:
 
 
 def _picture(trace: Trace, layout: Layout) -> list[str]:
-    """All elements between heading and legend, from the background to the foreground."""
+    """Return all elements between heading and legend, from the background to the foreground."""
     order = sorted(layout.flights, key=lambda f: (_rank(role_of(trace, f.message, f.to)), f.sent, f.to))
     labels = place_labels(trace, layout)
     return [
@@ -130,7 +130,7 @@ def _bar(trace: Trace, layout: Layout, bar: Bar) -> str:
 
 
 def _event(trace: Trace, layout: Layout, i: int, labels: Labels) -> str:
-    """All marks of a step."""
+    """Draw all marks of step `i`, grouped under one tooltip."""
     parts: list[str] = []
     for happening, label in zip(layout.happenings, labels.marks, strict=True):
         if happening.step == i:
@@ -176,7 +176,7 @@ def _ring(trace: Trace, layout: Layout) -> list[str]:
 
 
 def _role_of_send(trace: Trace, step: TraceStep) -> Role:
-    """A send is drawn in the role of its most important copy."""
+    """Return the style of a send: that of its first highlighted copy, or the ordinary style."""
     roles = [role_of(trace, p.message, p.to) for p in step.packets if p.message == step.id]
     return next((role for role in roles if role is not ORDINARY), ORDINARY)
 
@@ -204,7 +204,7 @@ def _stroke(role: Role, dashed: bool) -> dict[str, str | float]:
 
 
 def _gap(flight: Flight) -> float:
-    """How far the tip of an arrow stays away from the middle of the mark that it points at."""
+    """Return the distance between the tip of an arrow and the centre of the mark that it points at."""
     if flight.waits or flight.message is None:
         return 4.5
     return 6.5 if flight.received is not None or flight.lost is not None else 1

@@ -1,6 +1,6 @@
-"""The few SVG elements that a diagram needs.
+"""Builds SVG elements as strings.
 
-Every text and attribute is escaped here, and nowhere else; what comes from outside is only ever a text.
+All text and attributes are escaped here, and nowhere else. Untrusted input only ever appears as text.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ LONGEST_NAME = 17
 
 
 def element(tag: str, *children: str, **attributes: str | float) -> str:
-    """An element; `children` are finished elements, an underscore in an attribute's name stands for a hyphen."""
+    """Build an element from finished `children`. An underscore in an attribute name stands for a hyphen."""
     given = "".join(f" {key.rstrip('_').replace('_', '-')}={_quoted(value)}" for key, value in attributes.items())
     if not children:
         return f"<{tag}{given}/>"
@@ -22,38 +22,38 @@ def element(tag: str, *children: str, **attributes: str | float) -> str:
 
 
 def group(title: str, *children: str, **attributes: str | float) -> str:
-    """Elements with a tooltip, which is also what a screen reader says."""
+    """Group elements under a tooltip, which screen readers also use."""
     return element("g", element("title", characters(title)), *children, **attributes)
 
 
 def text(x: float, y: float, content: str, **attributes: str | float) -> str:
-    """A line of text with its baseline at `y`."""
+    """Build a line of text with its baseline at `y`."""
     return element("text", characters(content), x=x, y=y, **attributes)
 
 
 def line(x1: float, y1: float, x2: float, y2: float, **attributes: str | float) -> str:
-    """A straight line."""
+    """Build a straight line."""
     return element("line", x1=x1, y1=y1, x2=x2, y2=y2, **attributes)
 
 
 def characters(content: str) -> str:
-    """Text content; line breaks stay, other control characters do not."""
+    """Escape text content, keeping line breaks and replacing other control characters."""
     return "\n".join(escape(printable(part)) for part in content.split("\n"))
 
 
 def shortened(name: str) -> str:
-    """A name that fits beside a mark. A long one keeps both its ends, since ids often differ only at the end."""
+    """Shorten a name to fit beside a mark. Both its ends are kept, since ids often differ only at the end."""
     half = LONGEST_NAME // 2
     return name if len(name) <= LONGEST_NAME else f"{name[:half]}…{name[-half:]}"
 
 
 def text_width(content: str, size: float) -> float:
-    """About how wide a short text of digits is: a little more than it will be in any of the fonts."""
+    """Estimate the width in pixels of a short string of digits, slightly more than in any of the fonts."""
     return 0.62 * size * len(content)
 
 
 def average_width(size: float) -> float:
-    """About how wide a character of running text is."""
+    """Estimate the width in pixels of one character of running text."""
     return 0.53 * size
 
 

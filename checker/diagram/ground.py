@@ -12,7 +12,7 @@ PROCESS = "#8896a4"
 
 
 def draw_ground(trace: Trace, layout: Layout) -> list[str]:
-    """Process lines, a thin line for each step with its number, and the end of the run."""
+    """Draw the process lines, a numbered grid line for each step, a lasso's loop, and the end of the run."""
     first, last = TOP, layout.below - 16
     found = [text(layout.end + 4, first - 7, "end", font_size=10.5, fill=MUTED)]
     found.append(
@@ -38,7 +38,7 @@ def draw_ground(trace: Trace, layout: Layout) -> list[str]:
 
 
 def _lives(trace: Trace, layout: Layout, process: int) -> list[tuple[float, float, bool]]:
-    """The parts of a process's line: from, to, and whether it is down."""
+    """Split a process's line at crashes and restarts, into (start x, end x, whether it is down)."""
     parts, since, is_down = [], layout.left, False
     for i, step in enumerate(trace.steps):
         if step.kind in ("crash", "restart") and step.process == process:
@@ -48,7 +48,7 @@ def _lives(trace: Trace, layout: Layout, process: int) -> list[tuple[float, floa
 
 
 def _loop(trace: Trace, layout: Layout, first: float, last: float) -> list[str]:
-    """The steps that repeat for ever: their background, and an arrow back from the end to where they begin."""
+    """Shade the steps that repeat for ever, and draw an arrow from the end back to the first of them."""
     if trace.loop is None:
         return []
     x1, x2, y = layout.x(trace.loop - 0.5), layout.end, layout.below + LOOP / 2

@@ -1,4 +1,4 @@
-"""The marks of a step at each process, with their delivered messages and captions."""
+"""Decides which mark (a symbol on a process line) each step gets at each process, with its label and caption."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ MOST_NAMES = 2
 
 @dataclass(frozen=True)
 class Happening:
-    """The part of step `step` (from 0) at one process.
+    """The mark of step `step` (from 0) at one process.
 
-    `shape` is send | delivery | arrival | signal | internal | joint | crash | restart | none: where a packet is lost or
-    duplicated, nothing happens at a process. `text` names the message beside the mark, `caption` is the model's name of
-    the step.
+    `shape` is send, delivery, arrival, signal, internal, joint, crash or restart; or none for a lost or duplicated
+    packet, which involves no process. `text` names the message beside the mark; `caption` is the model's name for the
+    step.
     """
 
     step: int
@@ -30,7 +30,7 @@ class Happening:
 
 
 def happenings(trace: Trace) -> tuple[Happening, ...]:
-    """The happenings of a trace in the order of its steps; in a rendezvous the sender comes first."""
+    """Return the marks of a trace in the order of its steps; in a rendezvous the sender comes first."""
     return tuple(found for i, step in enumerate(trace.steps) for found in _of_step(i, step, trace.names))
 
 
@@ -58,7 +58,7 @@ def _of_step(i: int, step: TraceStep, names: Names) -> list[Happening]:
 def _received(
     names: Names, i: int, process: int, message: MessageId | None, delivered: tuple[MessageId, ...], is_held: bool
 ) -> Happening:
-    """The receipt of a packet. A held message is named on its bar, not at this mark."""
+    """Return the mark for the receipt of a packet. A held message is named on its bar, not at this mark."""
     shape = "delivery" if delivered else "signal" if message is None else "arrival"
     text = _names(delivered, names) or ("" if message is None or is_held else shortened(names.message(message)))
     return Happening(i, process, shape, delivered, text)

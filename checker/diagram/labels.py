@@ -1,4 +1,4 @@
-"""Where the names of messages stand: beside their mark, where they cross the fewest arrows and bars.
+"""Places the name of each message beside its mark, where it crosses the fewest arrows and bars.
 
 Two names cannot overlap: every step has a column of its own, wide enough for a name on either side.
 """
@@ -21,7 +21,7 @@ Segment = tuple[float, float, float, float]
 
 @dataclass(frozen=True)
 class Label:
-    """A name at the left end `x` of its baseline `y`."""
+    """A positioned name: `x` is its left end, and `y` its baseline."""
 
     text: str
     x: float
@@ -29,13 +29,13 @@ class Label:
 
     @property
     def box(self) -> Box:
-        """The space that it takes."""
+        """The bounding box."""
         return self.x, self.y - LABEL + 2, self.x + text_width(self.text, LABEL), self.y + 2
 
 
 @dataclass(frozen=True)
 class Labels:
-    """The name at the mark of each happening, and at the end of each packet still in transit, by its number."""
+    """The label of each step mark, and the label of each packet still in transit at the end, by packet number."""
 
     marks: tuple[Label, ...]
     in_transit: dict[int, Label]
@@ -62,7 +62,7 @@ def _spots_of(happening: Happening, trace: Trace, layout: Layout) -> list[Label]
 
 
 def _spots(text: str, x: float, y: float, away: float, to_the_left: bool) -> list[Label]:
-    """The four places around a mark, the preferred one first: above, and away from the arrow at the mark."""
+    """Return the four positions around a mark, the preferred one first: above, and away from the mark's arrow."""
     width = text_width(text, LABEL)
     above, below = y - away - 2, y + away + LABEL - 3
     left, right = x - away - width, x + away
@@ -83,7 +83,7 @@ def _overlap(a: Box, b: Box) -> bool:
 
 
 def _crosses(segment: Segment, box: Box) -> bool:
-    """Whether a segment meets a box: clip it to the box's x range, then compare the y ranges."""
+    """Return whether a segment meets a box: clip it to the box's x range, then compare the y ranges."""
     x1, y1, x2, y2 = segment if segment[0] <= segment[2] else (*segment[2:], *segment[:2])
     left, right = max(x1, box[0]), min(x2, box[2])
     if left > right:

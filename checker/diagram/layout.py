@@ -1,4 +1,7 @@
-"""Where everything of a space-time diagram goes: columns for steps, rows for processes, lanes for waits."""
+"""Computes the geometry of a space-time diagram, in pixels: a column for each step, and a row for each process.
+
+A packet is an arrow. A wait is a *bar* below its process's line; overlapping bars are stacked in *lanes*.
+"""
 
 from __future__ import annotations
 
@@ -25,16 +28,16 @@ CAPTION_LINE = 12
 NAME_LINE = 14
 MOST_CAPTION_LINES = 2
 TOP = 20
-"""The y of the upper end of the picture, below the numbers of the steps."""
+"""The upper edge of the picture, below the step numbers."""
 NARROWEST_COLUMN = 58
 NARROWEST_WITH_CAPTIONS = 90
 WIDEST_COLUMN = 96
 SMALLEST_WIDTH = 760
 SQUARES = 13
-"""The space that one of several deliveries in a step takes."""
+"""The width of each delivery square, when a step delivers several messages."""
 MOST_SQUARES = 4
 LOOP = 34
-"""The height of the mark of a loop, below the processes."""
+"""The height of the arrow that marks a loop, below the processes."""
 LOST_AFTER = 0.6
 """The fraction of its arrow that is drawn for a lost packet."""
 CURVE = 30
@@ -45,7 +48,7 @@ Point = tuple[float, float]
 class Flight:
     """The arrow of one packet. Steps count from 0, and None means never: the packet first had to wait after step
     `waits_after`, and was received in step `received` or lost in step `lost`. `slot` is its position among the packets
-    that are still in transit at the end."""
+    that are still in transit to its receiver at the end."""
 
     number: int
     message: MessageId | None
@@ -60,12 +63,12 @@ class Flight:
 
     @property
     def waits(self) -> bool:
-        """Whether it ever had to wait."""
+        """Whether the packet ever had to wait."""
         return self.waits_after is not None
 
     @property
     def is_left(self) -> bool:
-        """Whether its arrow runs beyond the end."""
+        """Whether the packet is still on its way at the end, so that its arrow runs beyond the last step."""
         return not self.waits and self.received is None and self.lost is None
 
 
@@ -95,28 +98,28 @@ class Layout:
     slots: int
     rows: tuple[float, ...]
     below: float
-    """The y below the last process and its bars."""
+    """The y coordinate below the last process and its bars."""
     loop: int | None
     flights: tuple[Flight, ...]
     bars: tuple[Bar, ...]
     happenings: tuple[Happening, ...]
 
     def x(self, step: float) -> float:
-        """The x of a step, counted from 0."""
+        """Return the x coordinate of a step, counted from 0."""
         return self.left + (step + 0.6) * self.column
 
     def y(self, process: int) -> float:
-        """The y of a process's line."""
+        """Return the y coordinate of a process's line."""
         return self.rows[process - 1]
 
     @property
     def end(self) -> float:
-        """Where the run ends; what lies to the right has not happened."""
+        """The x coordinate of the end of the run. Only packets in transit are drawn beyond it."""
         return self.x(self.steps)
 
     @property
     def right(self) -> float:
-        """Where the process lines end."""
+        """The x coordinate at which the process lines end."""
         return self.end + (self.slots * self.column * 0.75 if self.slots else 0) + 18
 
     @property
@@ -126,18 +129,18 @@ class Layout:
 
     @property
     def bottom(self) -> float:
-        """Where the picture ends and the legend begins."""
+        """The y coordinate at which the picture ends and the legend begins."""
         return self.below + (LOOP if self.loop is not None else 0)
 
     def start(self, flight: Flight) -> Point:
-        """Where an arrow begins: at its sender, or where a fault duplicated another packet."""
+        """Return the start of an arrow: at its sender or, for a duplicate, on the arrow of the original."""
         if flight.copied_from is None:
             return self.x(flight.sent), self.y(flight.sender)
         return self.on_way(self.flight(flight.copied_from), flight.sent)
 
     def landing(self, flight: Flight) -> Point:
-        """Where a packet reaches its process's line: where it is received or first has to wait, or beyond the end; or
-        where it is lost."""
+        """Return the end of an arrow: on the receiver's line where the packet first waits or is received; in mid-air if
+        it is lost; or beyond the end of the run."""
         if flight.waits_after is not None:
             return self.x(flight.waits_after + 0.5), self.y(flight.to)
         if flight.received is not None:
@@ -148,7 +151,7 @@ class Layout:
         return self.end + (flight.slot + 0.6) * self.column * 0.75, self.y(flight.to)
 
     def on_way(self, flight: Flight, step: int) -> Point:
-        """Where a packet in transit is at a step: on its arrow, or on the bar of its wait."""
+        """Return the position of a packet in transit at a step: on its arrow, or on its wait bar."""
         (x1, y1), (x2, y2), x = self.start(flight), self.landing(flight), self.x(step)
         if x > x2:
             bar = next(bar for bar in self.bars if bar.number == flight.number)
@@ -157,17 +160,17 @@ class Layout:
         return x, y1 - 4 * t * (1 - t) * CURVE if y1 == y2 else y1 + t * (y2 - y1)
 
     def flight(self, number: int) -> Flight:
-        """The arrow of a packet."""
+        """Return the arrow of the packet with this number."""
         return self.flights[number - 1]
 
     def edges(self, bar: Bar) -> tuple[float, float, float]:
-        """The left end of a bar, its right end, its upper edge."""
+        """Return the left x, the right x and the upper y of a bar."""
         stop = self.end if bar.until is None else self.x(bar.until)
         return self.x(bar.since), stop, self.y(bar.process) + FIRST_LANE + bar.lane * LANE
 
 
 def lay_out(trace: Trace) -> Layout:
-    """Place everything, from y = 0 down."""
+    """Compute the positions of everything in the diagram, from y = 0 down."""
     processes = range(1, trace.bounds.processes + 1)
     flights = tuple(_in_slots(find_flights(trace)))
     bars = tuple(_in_lanes(find_bars(trace)))
@@ -197,7 +200,7 @@ def lay_out(trace: Trace) -> Layout:
 
 
 def find_flights(trace: Trace) -> list[Flight]:
-    """The arrows of all packets, in the order of the packets' numbers."""
+    """Return the arrows of all packets, in the order of the packets' numbers."""
     return [
         Flight(
             number=j.packet.number,
@@ -215,7 +218,7 @@ def find_flights(trace: Trace) -> list[Flight]:
 
 
 def find_bars(trace: Trace) -> list[Bar]:
-    """A bar for each waiting packet and each held message; lanes are assigned later."""
+    """Return a bar for each waiting packet and each held message; lanes are assigned later."""
     waits = [
         Bar(j.packet.message, j.packet.to, j.waits_after + 0.5, j.ended, False, j.packet.number, j.is_lost)
         for j in journeys(trace)
@@ -225,13 +228,13 @@ def find_bars(trace: Trace) -> list[Bar]:
 
 
 def caption_lines(caption: str, column: float) -> list[str]:
-    """The model's name for a step, in lines that fit a column."""
+    """Wrap the model's name for a step into lines that fit a column."""
     width = int((column - 4) / average_width(CAPTION))
     return textwrap.wrap(printable(caption), width, max_lines=MOST_CAPTION_LINES, placeholder=" ...")
 
 
 def _room_above(found: Sequence[Happening], column: float) -> float:
-    """The height that the captions of process 1 need above its line, in addition to that of a name."""
+    """Return the height that the captions of process 1 need above its line, in addition to that of a name."""
     heights = [
         (len(caption_lines(h.caption, column)) - 1) * CAPTION_LINE + (NAME_LINE if h.text else 0)
         for h in found
@@ -241,7 +244,7 @@ def _room_above(found: Sequence[Happening], column: float) -> float:
 
 
 def _narrowest_column(found: Sequence[Happening]) -> float:
-    """Names stand left or right of their mark, deliveries to its right; captions are as wide as the column."""
+    """Return the width that fits a name on either side of a mark, the delivery squares, and the captions."""
     longest = max((text_width(h.text, LABEL) for h in found), default=0)
     squares = max((min(len(h.delivered), MOST_SQUARES) for h in found), default=0)
     caption = NARROWEST_WITH_CAPTIONS if any(h.caption for h in found) else NARROWEST_COLUMN
@@ -249,7 +252,7 @@ def _narrowest_column(found: Sequence[Happening]) -> float:
 
 
 def _in_lanes(bars: list[Bar]) -> list[Bar]:
-    """Assign lanes to the bars of one process, so that no two overlap."""
+    """Assign lanes to the bars of each process, so that no two overlap."""
     free_from: dict[int, list[float]] = {}
     placed = []
     for bar in sorted(bars, key=lambda bar: (bar.process, bar.since, bar.number, bar.message or ())):
@@ -261,7 +264,7 @@ def _in_lanes(bars: list[Bar]) -> list[Bar]:
 
 
 def _in_slots(flights: list[Flight]) -> list[Flight]:
-    """The packets in transit to one process at the end, side by side."""
+    """Assign adjacent slots to the packets that are still in transit to one process at the end."""
     taken: dict[int, int] = {}
     placed = []
     for flight in flights:

@@ -1,4 +1,4 @@
-"""The legend below a diagram: only what the diagram shows."""
+"""Draws the legend below a diagram, listing only the symbols that the diagram uses."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _STEPS = {
 
 
 def draw_legend(trace: Trace, layout: Layout) -> tuple[list[str], float]:
-    """The legend as elements, from y = 0 down, and its height."""
+    """Return the legend's SVG elements, from y = 0 down, and its height."""
     width = layout.width
     found: list[str] = [line(MARGIN, 0, width - MARGIN, 0, stroke="#e4e7eb")]
     x, y = float(MARGIN), float(ROW)

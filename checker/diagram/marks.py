@@ -1,4 +1,4 @@
-"""The marks of a diagram, drawn alike in the picture and in its legend."""
+"""The SVG symbols ("marks") for sends, deliveries, faults and waits, shared by the diagram and its legend."""
 
 from __future__ import annotations
 
@@ -13,60 +13,60 @@ FAULT = "#8f1d1d"
 
 
 def send_mark(x: float, y: float, role: Role) -> list[str]:
-    """A send: a disc."""
+    """Draw a send: a filled disc."""
     return [element("circle", cx=x, cy=y, r=5, fill=ink(role), stroke="#ffffff", stroke_width=1.2)]
 
 
 def deliver_mark(x: float, y: float, role: Role) -> list[str]:
-    """A delivery: a white square."""
+    """Draw a delivery: a white square."""
     return [element("rect", x=x - 5, y=y - 5, width=10, height=10, fill="#ffffff", stroke=ink(role), stroke_width=2)]
 
 
 def arrival_mark(x: float, y: float, role: Role) -> list[str]:
-    """A packet is taken, and nothing delivered: a small white disc."""
+    """Draw the receipt of a packet without a delivery: a small white disc."""
     return [element("circle", cx=x, cy=y, r=4, fill="#ffffff", stroke=ink(role), stroke_width=1.6)]
 
 
 def signal_mark(x: float, y: float, role: Role = SIGNAL) -> list[str]:
-    """The receipt of a signal: a disc smaller than that of an arrival."""
+    """Draw the receipt of a signal (control message): a disc smaller than that of an arrival."""
     return [element("circle", cx=x, cy=y, r=3, fill="#ffffff", stroke=SIGNAL.colour, stroke_width=1.4)]
 
 
 def internal_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
-    """A step of a process by itself: a diamond."""
+    """Draw an internal step: a diamond."""
     return [element("polygon", points=_points((x, y - 6), (x + 6, y), (x, y + 6), (x - 6, y)), fill=MUTED)]
 
 
 def joint_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
-    """A step of all processes together, at one of them: a white diamond on a double line."""
+    """Draw one process's part in a joint step: a white diamond, which lies on a double line."""
     corners = _points((x, y - 7), (x + 7, y), (x, y + 7), (x - 7, y))
     return [element("polygon", points=corners, fill="#ffffff", stroke=MUTED, stroke_width=1.8)]
 
 
 def crash_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
-    """A crash: a bold cross."""
+    """Draw a crash: a bold cross."""
     return cross(x, y, 6, 3)
 
 
 def restart_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
-    """A restart: a triangle that points to the right."""
+    """Draw a restart: a triangle that points to the right."""
     corners = _points((x - 4, y - 7), (x + 8, y), (x - 4, y + 7))
     return [element("polygon", points=corners, fill="#ffffff", stroke=FAULT, stroke_width=2)]
 
 
 def lost_mark(x: float, y: float) -> list[str]:
-    """A packet is lost: a cross at the end of its arrow."""
+    """Draw the loss of a packet: a cross at the end of its arrow."""
     return cross(x, y, 4.5, 2.2)
 
 
 def twice_mark(x: float, y: float) -> list[str]:
-    """A packet is duplicated: from here on there are two."""
+    """Draw the duplication of a packet: a circled 2."""
     disc = element("circle", cx=x, cy=y, r=7, fill="#ffffff", stroke=FAULT, stroke_width=1.4)
     return [disc, text(x, y + 3.5, "2", font_size=10, font_weight="700", fill=FAULT, text_anchor="middle")]
 
 
 def cross(x: float, y: float, size: float, width: float) -> list[str]:
-    """A diagonal cross."""
+    """Draw a diagonal cross."""
     style: dict[str, str | float] = {"stroke": FAULT, "stroke_width": width, "stroke_linecap": "round"}
     return [
         line(x - size, y - size, x + size, y + size, **style),
@@ -88,7 +88,7 @@ MARKS: dict[str, Callable[[float, float, Role], list[str]]] = {
 
 
 def squares(x: float, y: float, roles: list[Role], is_delivery: bool) -> list[str]:
-    """A square for each delivery of a step. They stand right of the step's mark, unless that is itself a delivery."""
+    """Draw a square for each delivery of a step: right of the step's mark, or at it if that is a delivery."""
     places = [x + SQUARES * (i + (not is_delivery)) for i in range(len(roles))]
     return [
         part for place, role in zip(places, roles[:MOST_SQUARES], strict=False) for part in deliver_mark(place, y, role)
@@ -96,7 +96,7 @@ def squares(x: float, y: float, roles: list[Role], is_delivery: bool) -> list[st
 
 
 def violation_mark(x: float, y: float, title: str) -> str:
-    """Where the property is violated: a double ring."""
+    """Draw a double ring where the property is violated."""
     rings = [
         element("circle", cx=x, cy=y, r=r, fill="none", stroke=OFFENDER.colour, stroke_width=1.8)
         for r in (RING - 4, RING)
@@ -105,8 +105,8 @@ def violation_mark(x: float, y: float, title: str) -> str:
 
 
 def wait_bar(x1: float, x2: float, y: float, process_y: float, bar: Bar, role: Role, name: str) -> list[str]:
-    """A wait, or a time that a message is held: a hatched bar below the process's line, tied to the line where it
-    begins and where it ends; a cross where what waits is lost."""
+    """Draw a hatched bar for a waiting packet or a held message, below the process's line and joined to it at both
+    ends. A cross at its end shows that the waiting packet is lost."""
     kind = "held" if bar.is_held else "wait"
     body = element(
         "rect", x=x1, y=y, width=x2 - x1, height=BAR, rx=3,
@@ -123,7 +123,7 @@ def wait_bar(x1: float, x2: float, y: float, process_y: float, bar: Bar, role: R
 
 
 def ink(role: Role) -> str:
-    """The colour of a mark or a name."""
+    """Return the colour of a mark or a name."""
     return INK if role is ORDINARY else role.colour
 
 

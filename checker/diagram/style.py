@@ -1,4 +1,4 @@
-"""How a diagram looks: colours that colour-blind readers can tell apart, each with a line style of its own."""
+"""The colours and line styles of a diagram. Each colour has its own line style, for colour-blind readers."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ RING = 13
 
 @dataclass(frozen=True)
 class Role:
-    """The part that a packet plays in the violation, and the style of its arrow and bar."""
+    """A packet's role in the violation (offender, overtaken, signal or ordinary), with its drawing style."""
 
     id: str
     colour: str
     width: float
     dashes: str
     head: float = 8
-    """The length of its arrow's head, less its width."""
+    """The length of the arrowhead, minus the line width."""
 
 
 ORDINARY = Role("plain", MUTED, 1.5, "")
@@ -36,7 +36,7 @@ ROLES = (ORDINARY, OFFENDER, EARLIER, SIGNAL)
 
 
 def role_of(trace: Trace, message: MessageId | None, to: int) -> Role:
-    """The role of the copy of `message` to process `to`; None: of a signal."""
+    """Return the role of the copy of `message` to process `to`. `message` is None for a signal."""
     violation = trace.violation
     if message is None:
         return SIGNAL
@@ -48,8 +48,8 @@ def role_of(trace: Trace, message: MessageId | None, to: int) -> Role:
 
 
 def ringed(trace: Trace) -> tuple[int, int] | None:
-    """The step, from 0, and the process at which the violation shows; None where it shows in a loop, or at a process
-    that took no part in the violating step."""
+    """Return the step, from 0, and the process at which to mark the violation. Return None for a lasso, or if the
+    process took no part in the violating step."""
     if trace.violation is None or not trace.steps or trace.loop is not None:
         return None
     last, process = trace.violated_after - 1, trace.violation.process
@@ -60,7 +60,7 @@ def ringed(trace: Trace) -> tuple[int, int] | None:
 
 
 def patterns() -> list[str]:
-    """The hatching of bars for each role: slanted for waiting packets, horizontal for held messages."""
+    """Return the SVG patterns of bars for each role: slanted for waiting packets, horizontal for held messages."""
     return [
         element(
             "pattern",
@@ -78,7 +78,7 @@ def patterns() -> list[str]:
 
 
 def arrow_head(x1: float, y1: float, x2: float, y2: float, role: Role, gap: float, hollow: bool) -> str:
-    """The head of an arrow from (x1, y1) to (x2, y2), its tip `gap` short of the end."""
+    """Draw the head of an arrow from (x1, y1) to (x2, y2), with its tip `gap` short of the end."""
     length = ((x2 - x1) ** 2 + (y2 - y1) ** 2) ** 0.5 or 1
     ux, uy = (x2 - x1) / length, (y2 - y1) / length
     size = role.head + role.width

@@ -1,8 +1,8 @@
-"""A trace in the formats of other tools, and their traces as ours.
+"""Export traces to the formats of other tools, and import their counterexamples.
 
-Rooms: `itf` and `from_itf` (Informal Trace Format: Apalache, Quint, ITF viewers), `shiviz`, `mermaid`, `dot`, `python`
-(a program that takes the run again), `tla` (a module that TLC follows), `from_tlc` (what TLC printed), `from_dump`
-(what TLC wrote as JSON), `specified` (states of our specifications as a run of the model).
+Exporters: `itf` (the Informal Trace Format of Apalache and Quint), `shiviz`, `mermaid`, `dot`, `python` (a replay
+script) and `tla` (a module for TLC). Importers: `from_itf`, `from_tlc` (TLC's text output) and `from_dump` (TLC's
+JSON); `from_spec` turns the states of our TLA+ specifications into a run of the model.
 """
 
 from .writing import FORMATS, export

@@ -1,4 +1,4 @@
-"""A trace as a graph for Graphviz: the events of each process in a row, an edge for each packet that is received."""
+"""Export a trace as a Graphviz graph: one row of events per process, and one edge per packet."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _COLOURS = {"plain": "#556371", "offender": "#c2410c", "earlier": "#0369a1", "si
 
 
 def dot(trace: Trace) -> str:
-    """The trace as the text of a DOT file."""
+    """Return the trace as the contents of a DOT file."""
     lines = [
         "digraph run {",
         "  rankdir=LR;",
@@ -42,12 +42,12 @@ def dot(trace: Trace) -> str:
 
 
 def quoted(text: str) -> str:
-    """A quoted string of DOT."""
+    """Return the text as a quoted DOT string."""
     return '"' + printable(text).replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
 def _process(trace: Trace, process: int) -> list[str]:
-    """The row of a process."""
+    """Return the DOT lines for one process's row of events."""
     nodes = [f"start{process}"]
     lines = [
         f"  subgraph cluster_{process} {{",

@@ -1,7 +1,7 @@
-"""A counterexample that TLC wrote as JSON (`-dumpTrace json`), as a run of the model.
+"""Import a counterexample that TLC wrote as JSON (`-dumpTrace json`) as a run of the model.
 
-The file writes sets and sequences alike, as lists, so its states cannot be read as values. Instead the model tries
-every step that it can take, and keeps the one after which TLC would write the next state of the file.
+The file writes both sets and sequences as lists, so its states cannot be parsed as values. Instead the importer tries
+each enabled step of the model and keeps the one whose result matches the file's next state.
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ from ..trace.data import MOST_STEPS
 
 
 def dumped_states(found: object) -> list[dict[str, Any]] | None:
-    """The states of a JSON object that TLC wrote, the initial one first; None where it is something else.
+    """Return the states in TLC's JSON dump, the initial one first, or None if it is not such a dump.
 
-    Raises EnvironmentProblem where the states are not there or are too many.
+    Raises EnvironmentProblem if the states are missing or too many.
     """
     if not isinstance(found, dict) or not isinstance(found.get("counterexample"), dict):
         return None
@@ -38,9 +38,9 @@ def dumped_states(found: object) -> list[dict[str, Any]] | None:
 
 
 def trace_of_dump(calls: ModelCalls, bounds: Bounds, states: list[dict[str, Any]]) -> Trace:
-    """The run whose states these are. The file does not say what is violated, and so the trace does not.
+    """Return the trace through these states. It records no violation, since the dump names none.
 
-    Raises UsageError (no specification), or SpecificationError where they are not states of the model's specification.
+    Raises UsageError if the model has no specification, and SpecificationError if the states do not fit it.
     """
     require_specification(calls.loaded.name, ())
     run, schedule = Run(calls, bounds), list[Event]()
@@ -62,7 +62,7 @@ def _step_to(run: Run, wanted: dict[str, Any], number: int) -> tuple[Event, Run]
 
 
 def _can_be(written: Any, value: Value | Image) -> bool:
-    """Whether TLC writes `value` as `written`."""
+    """Return whether TLC would write `value` as the JSON value `written`."""
     if isinstance(value, Function):
         value = {argument if isinstance(argument, str) else str(argument): part for argument, part in value.pairs}
     if isinstance(value, dict):

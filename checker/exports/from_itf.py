@@ -1,7 +1,7 @@
-"""An ITF file as a trace: one that precede wrote, or the states of one of our specifications (Apalache, Quint).
+"""Import a file in the Informal Trace Format (ITF), written by precede or by Apalache or Quint for our specifications.
 
-The run is always taken by the Python model: what a file says of states is compared with what the model does, and a
-violation is judged again, never believed.
+The Python model always replays the run. The file's states are compared with the model's, and its violation is checked
+again instead of being trusted.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ DEEPEST = 200
 
 
 def read_json(path: Path) -> object:
-    """What a JSON file holds. Raises EnvironmentProblem."""
+    """Return the parsed contents of a JSON file. Raises EnvironmentProblem."""
     data = read_bytes(path, "trace", LARGEST_FILE)
     try:
         return json.loads(data)
@@ -44,7 +44,7 @@ def read_json(path: Path) -> object:
 
 
 def read_itf(path: Path) -> dict[str, Any]:
-    """The JSON object of an ITF file. Raises EnvironmentProblem."""
+    """Return the JSON object of an ITF file. Raises EnvironmentProblem."""
     found = read_json(path)
     if not isinstance(found, dict):
         raise EnvironmentProblem(f"{path}: no ITF trace: it has no list of states")
@@ -57,17 +57,16 @@ def read_itf(path: Path) -> dict[str, Any]:
 
 
 def is_ours(found: dict[str, Any]) -> bool:
-    """Whether precede wrote an ITF file."""
+    """Return whether precede wrote this ITF file."""
     meta = found.get("#meta")
     return isinstance(meta, dict) and isinstance(meta.get("precede"), dict)
 
 
 def from_ours(found: dict[str, Any], model: str | None = None) -> Trace:
-    """The trace of an ITF file that precede wrote, taken again; `model` is what the user calls his own model.
+    """Replay an ITF file that precede wrote and return its trace. `model` names the user's own model.
 
-    Raises EnvironmentProblem (a field is missing or wrong, the states are not those of the model, or a built-in
-    property is not violated as the file says), UsageError (a model of the user's own that is not named), and what
-    taking the run raises.
+    Raises EnvironmentProblem if a field is missing or invalid, the states differ from the model's, or a built-in
+    property is not violated as stated; UsageError if a user's model is not named; and any error of the replay.
     """
     try:
         head = _head(found)
@@ -95,7 +94,7 @@ def from_ours(found: dict[str, Any], model: str | None = None) -> Trace:
 
 
 def _head(found: dict[str, Any]) -> Trace:
-    """What `#meta` says of the run, as a trace without steps."""
+    """Return the run's parameters from `#meta`, as a trace without steps."""
     parameters = found["#meta"]["precede"]
     given = {field: parameters[field] for field in PARAMETERS if field in parameters}
     violation = given.get("violation")
@@ -120,7 +119,7 @@ def _head(found: dict[str, Any]) -> Trace:
 
 
 def _record(state: dict[str, Any], where: str) -> Fields:
-    """The record `event` of a state; other tools write its integers in their own way."""
+    """Return the fields of a state's `event` record. Other tools may encode its integers differently."""
     found = _value(state.get("event"), 0)
     if not isinstance(found, Function):
         raise Wrong(f"{where}: must be a record")
@@ -148,7 +147,7 @@ def _event(found: Fields, processes: int) -> Event:
 
 
 def _compare(trace: Trace, found: dict[str, Any]) -> None:
-    """Raises EnvironmentProblem where the states of the file are not those of the model."""
+    """Raise EnvironmentProblem if the file's states differ from those of the replayed trace."""
     from .states import global_states
 
     states = [{"#map": [[p, value(own)] for p, own in enumerate(state.states, 1)]} for state in global_states(trace)]
@@ -162,9 +161,9 @@ def _compare(trace: Trace, found: dict[str, Any]) -> None:
 
 
 def images(found: dict[str, Any]) -> tuple[list[Image], int | None]:
-    """The states of an ITF file as values of our specifications' variables, and where its loop returns to, from 0.
+    """Return the file's states as specification variables, and the zero-based target of its loop, if any.
 
-    Raises EnvironmentProblem for what is no ITF value.
+    Raises EnvironmentProblem for an invalid ITF value.
     """
     loop = found.get("loop")
     if loop is not None and (type(loop) is not int or not 0 <= loop < len(found["states"])):
@@ -175,7 +174,7 @@ def images(found: dict[str, Any]) -> tuple[list[Image], int | None]:
 
 
 def _value(found: Any, depth: int) -> Value:
-    """An ITF value as TLC would print it; what cannot be written down is its text."""
+    """Convert an ITF value to a TLA+ value. An unserialisable value becomes its string."""
     if depth > DEEPEST:
         raise EnvironmentProblem("a value of the ITF trace is nested too deeply")
     if isinstance(found, bool | int | str):

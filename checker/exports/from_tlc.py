@@ -1,4 +1,4 @@
-"""What TLC printed, saved in a file, as the states of its counterexample: with -tool or without."""
+"""Parse the counterexample in a file of TLC's saved output, with or without its `-tool` option."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ _VIOLATED = re.compile(r"^Error: (?:Invariant|Action property|Temporal property|
 
 @dataclass(frozen=True)
 class TlcTrace:
-    """A counterexample of TLC: its states, what TLC calls the violated formula (None: not said), and the number, from
-    0, of the state that its last step returns to."""
+    """A TLC counterexample: its states, TLC's name for the violated formula (None if not given), and the zero-based
+    index of the state that a lasso returns to."""
 
     images: list[Image]
     violated: str | None
@@ -31,7 +31,7 @@ class TlcTrace:
 
 
 def read_tlc(path: Path) -> TlcTrace:
-    """The counterexample in a file of TLC's output. Raises EnvironmentProblem."""
+    """Return the counterexample in a file of TLC's output. Raises EnvironmentProblem."""
     text = read_text(path, "TLC output", LARGEST_FILE)
     found = _of_tool(text) if START.search(text) else _of_text(text, path)
     if not found.images:

@@ -1,10 +1,11 @@
-"""A trace in the Informal Trace Format (ITF), which Apalache and Quint write and ITF viewers open.
+"""Export a trace in the Informal Trace Format (ITF) of Apalache and Quint, with an inferred type for each variable.
 
-The variables: `action` (what led to the state), `event` (the same as a record), `transmits` and `delivers` (what that
-step does), `states` (process -> its state), `waiting` and `held`. Runs of at most `LONGEST_WHOLE` steps have `transit`
-(all packets in transit) and `delivered` (all deliveries so far, {<<message, process>>}) too: in longer ones the file
-would grow with the square of the run. `#meta` holds what is needed to take the run again; `checker.exports.from_itf`
-reads it back.
+The variables are `action` (the last step), `event` (the same as a record), `transmits`, `delivers`, `states` (per
+process), `waiting` and `held`. Runs of at most `MAX_STEPS_CUMULATIVE` steps also have `transit` and `delivered`, which
+would make longer files grow quadratically. `#meta` holds the parameters that `from_itf` needs to replay the run.
+
+Apalache needs one type per variable, in `#meta.varTypes`. So tuples of varying length become sequences, an optional
+value becomes a sequence of at most one value, and any other mix of shapes becomes a record of such sequences.
 """
 
 from __future__ import annotations
@@ -22,17 +23,17 @@ from .states import GlobalState, global_states
 
 VARIABLES = ("action", "event", "transmits", "delivers", "states", "waiting", "held")
 SO_FAR = ("transit", "delivered")
-"""The variables of short runs only: they hold what many earlier steps did."""
+"""The variables that accumulate over steps, and so appear only in short runs."""
 LONGEST_WHOLE = 300
 PARAMETERS = ("tool", "source", "model", "title", "readings", "settings", "bounds", "scenario", "violation")
-"""The fields of a trace that `#meta.precede` holds, as they are there."""
+"""The fields of a trace file that are copied unchanged into `#meta.precede`."""
 EXAMPLES = {variable: [{"#set": [{"#tup": ["1.1", 1]}]}] for variable in ("delivers", "held", "delivered")}
 EXAMPLES["waiting"] = [{"#set": [{"#tup": ["1.1", 1, 1]}]}]
 """Values that give these variables their types in runs where they stay empty."""
 
 
 def itf(trace: Trace) -> str:
-    """The trace as the text of an ITF file."""
+    """Return the trace as the contents of an ITF file."""
     document = as_json(trace)
     is_whole = len(trace.steps) <= LONGEST_WHOLE
     rows = [_state(state, is_whole) for state in global_states(trace)]
@@ -56,7 +57,7 @@ def itf(trace: Trace) -> str:
 
 
 def value(encoded: Value) -> Any:
-    """An encoded value of a model in the notation of ITF, before `typed` fits it to a type."""
+    """Convert an encoded model value to ITF notation, before `infer_type` adapts it to a type."""
     if isinstance(encoded, list):
         return {"#tup": [value(part) for part in encoded]}
     if isinstance(encoded, dict):
@@ -101,7 +102,7 @@ def _state(state: GlobalState, is_whole: bool) -> dict[str, Any]:
 
 
 def _event(step: TraceStep | None) -> dict[str, Any]:
-    """A step as a record; 0 stands for none where a number is wanted."""
+    """Return a step as an ITF record, with 0 for an absent number."""
     if step is None:
         return _record("initial")
     event = step.event

@@ -1,8 +1,4 @@
-"""Apalache's types for the values of an ITF file. Its reader needs one type for each variable, in `#meta.varTypes`.
-
-Python's values need not have one, so some are written differently: tuples of varying length become sequences, a value
-that may be None becomes a sequence of at most one value, and a mix of other shapes becomes a record of such sequences.
-"""
+"""Infer the Apalache type of each variable of an ITF file, adapting values of mixed shapes to it."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ Typed = tuple[str, list[Any]]
 
 
 def typed(values: Sequence[Any]) -> Typed:
-    """The common type of some ITF values, and the values as that type has them, every integer as `#bigint`."""
+    """Return the common Apalache type of ITF values, and the values adapted to it (integers as `#bigint`)."""
     shapes = list(dict.fromkeys(map(_shape, values)))
     if len(shapes) > 1:
         return _mixed(values, shapes)
@@ -48,7 +44,7 @@ def _shape(value: Any) -> Hashable:
 
 
 def _members(collections: Sequence[Sequence[Any]]) -> Typed:
-    """The type of all members of some collections, and each collection as a list."""
+    """Return the common type of the collections' members, and each collection as a list."""
     member, found = typed([value for collection in collections for value in collection])
     rest = iter(found)
     return member, [list(islice(rest, len(collection))) for collection in collections]
@@ -67,7 +63,7 @@ def _tuples(tuples: Sequence[Sequence[Any]]) -> Typed:
 
 
 def _records(fields: dict[str, Typed]) -> Typed:
-    """The type is in square brackets, the only notation of records that Apalache's reader of ITF takes."""
+    """Type records in square-bracket notation, the only one that Apalache's ITF reader accepts."""
     rows = zip(*(values for _, values in fields.values()), strict=True)
     types = ", ".join(f"{name}: {type}" for name, (type, _) in fields.items())
     return f"[{types}]", [dict(zip(fields, row, strict=True)) for row in rows]

@@ -1,5 +1,6 @@
-"""A trace as a Mermaid sequence diagram: an arrow where a packet is received, a note where one is sent or something
-happens at a process by itself. Mermaid has no arrows that take time, so the time on the way is between note and arrow.
+"""Export a trace as a Mermaid sequence diagram: an arrow for each receipt, and a note for each send or internal step.
+
+Mermaid's arrows are instantaneous, so a packet's time in transit is the gap between its note and its arrow.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ _PLAIN = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ01234567
 
 
 def mermaid(trace: Trace) -> str:
-    """The trace as the text of a Mermaid diagram."""
+    """Return the trace as the source of a Mermaid diagram."""
     processes, names = range(1, trace.bounds.processes + 1), trace.names
     lines = ["sequenceDiagram", *(f"    participant p{p} as {escaped(trace.names.process(p))}" for p in processes)]
     packets = {packet.number: packet for step in trace.steps for packet in step.packets}
@@ -29,7 +30,7 @@ def mermaid(trace: Trace) -> str:
 
 
 def escaped(text: str) -> str:
-    """Text for a label: everything that could mean something to Mermaid as the code of its character."""
+    """Escape a label, replacing each character that Mermaid might interpret by its numeric code."""
     return "".join(c if c in _PLAIN else f"#{ord(c)};" for c in printable(text))
 
 

@@ -1,4 +1,4 @@
-"""A trace as a short Python program that takes the run again and checks that it is still wrong."""
+"""Export a trace as a short Python script that replays the run and asserts that the violation still occurs."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ for number, event in enumerate(schedule, 1):
 
 
 def python(trace: Trace, model: str | None = None) -> str:
-    """The program as text. Raises UsageError for a model that is not one of precede's own, unless `model` names it."""
+    """Return the script. Raises UsageError for a program's trace, or a user's model not named in `model`."""
     if trace.program:
         raise UsageError("the trace is of a program: `precede trace replay FILE --program COMMAND` takes its run again")
     base, _, wrapper = trace.model.partition("@")
@@ -78,8 +78,8 @@ def python(trace: Trace, model: str | None = None) -> str:
 
 
 def _judged(trace: Trace) -> list[str]:
-    """The property that the run violates, where it is judged after each step: not that of a run which goes on for ever,
-    nor the user's own, whose file a program would run because a trace names it."""
+    """Return the violated property if the script monitors it after each step. This excludes infinite runs, and a user's
+    property, since a trace must not cause a file to be executed."""
     property = trace.violation.property if trace.violation else None
     if trace.loop is not None:
         return []
@@ -87,14 +87,14 @@ def _judged(trace: Trace) -> list[str]:
 
 
 def _stuck_on_the_way(trace: Trace) -> str:
-    """The lines of the loop that look for a stuck state before the end of the run."""
+    """Return the loop's assertion for a deadlock that occurs before the end of the run, if any."""
     if trace.violation is None or trace.violation.property != "Delivery" or trace.violation.step is None:
         return ""
     return f"    assert number != {trace.violation.step} or (run.undelivered() and not run.moves())\n"
 
 
 def _judgement(trace: Trace) -> str:
-    """The last lines: is the run still wrong?"""
+    """Return the script's last lines, which assert that the violation occurred."""
     if trace.violation is not None and trace.violation.property == "Delivery" and trace.loop is None:
         return "assert run.undelivered() and not run.moves()\n" if trace.violation.step is None else ""
     return "".join(f"assert {property!r} in wrong\n" for property in _judged(trace))
@@ -119,7 +119,7 @@ def _bounds(bounds: Bounds) -> str:
 
 
 def _event(event: Event) -> str:
-    """An event as the expression that makes it."""
+    """Return the Python expression that constructs the event."""
     if isinstance(event, SendEvent):
         more = f", {event.alternative}" if event.alternative else ""
         return f"SendEvent({event.process}, {_source(event.dests)}{more})"
@@ -133,7 +133,7 @@ def _event(event: Event) -> str:
 
 
 def _arguments(event: ReceiveEvent | FaultEvent, needed: int) -> list[str]:
-    """The arguments without defaults at the end."""
+    """Return the event's arguments as source code, omitting trailing defaults."""
     values, defaults = list(event), list(event._field_defaults.values())
     while len(values) > needed and values[-1] == defaults[len(values) - 1 - needed]:
         values.pop()
@@ -141,7 +141,7 @@ def _arguments(event: ReceiveEvent | FaultEvent, needed: int) -> list[str]:
 
 
 def _source(value: object) -> str:
-    """A value of the bounds or of an event, sets in order."""
+    """Return a value as a Python expression, with sets sorted."""
     if isinstance(value, frozenset):
         return f"frozenset({{{', '.join(map(repr, sorted(value)))}}})" if value else "frozenset()"
     if isinstance(value, tuple):
@@ -150,12 +150,12 @@ def _source(value: object) -> str:
 
 
 def _setting(value: object) -> str:
-    """A parameter as `--set` has it."""
+    """Format a parameter as the `--set` option expects it."""
     if isinstance(value, list):
         return ";".join(",".join(map(str, part["set"])) for part in value)
     return str(value)
 
 
 def _plain(text: str) -> str:
-    """Text that can stand in a docstring."""
+    """Return the text shortened and made safe for a docstring."""
     return printable(text).replace("\\", "/").replace('"', "'")[:500]

@@ -1,9 +1,8 @@
-"""A trace as a log for ShiViz: two lines for each event, what happens and the vector clock.
+"""Export a trace as a ShiViz log, with two lines per event: its description and its vector clock.
 
-The first two lines are what ShiViz's file chooser expects: the expression, and an empty delimiter of executions.
-Every packet carries its sender's clock, signals too, and
-a process takes over the clock of what it receives, whether it delivers it or not: happened-before as Lamport has it,
-which for a held message is more than causal order needs.
+The file starts with the parser expression and an empty execution delimiter, as ShiViz's file chooser expects. Every
+packet, including control messages, carries its sender's clock, which the receiver merges on receipt, even without a
+delivery. This is Lamport's happened-before, which for buffered messages is more than causal order needs.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ Clock = dict[str, int]
 
 
 def shiviz(trace: Trace) -> str:
-    """The trace as the text of a log, an event for the part of each step at each process."""
+    """Return the trace as a ShiViz log, with one event per step and participating process."""
     clocks: dict[int, Clock] = {p: {} for p in range(1, trace.bounds.processes + 1)}
     hosts = {p: "_".join(name.split()) for p, name in enumerate(trace.names.processes, 1)}
     if len(set(hosts.values()) - {""}) < len(clocks):
@@ -43,12 +42,12 @@ def shiviz(trace: Trace) -> str:
 
 
 def host(process: int) -> str:
-    """What ShiViz calls a process."""
+    """Return the default ShiViz host name of a process."""
     return f"process{process}"
 
 
 def _acting(step: TraceStep) -> list[int]:
-    """The processes with an event of their own, the acting one first; a lost or duplicated packet has none."""
+    """Return the processes in a step, the acting one first. A loss or duplication has none."""
     if step.kind in ("duplicate", "lose"):
         return []
     return sorted((state.process for state in step.states), key=lambda p: (p != step.process, p))
@@ -57,7 +56,7 @@ def _acting(step: TraceStep) -> list[int]:
 def _merged(
     step: TraceStep, process: int, before: dict[int, Clock], clocks: dict[int, Clock], on_packets: dict[int, Clock]
 ) -> list[Clock]:
-    """The clocks that a process takes over in its part of a step."""
+    """Return the clocks that a process merges into its own in this step."""
     if step.kind == "joint":
         return list(before.values())
     if process != step.process:

@@ -1,4 +1,4 @@
-"""States of one of our specifications, from whatever tool, as a run that the Python model takes."""
+"""Convert a sequence of states of one of our TLA+ specifications, from any tool, into a run of the Python model."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ def trace_of(
     property: str | None = None,
     source: str,
 ) -> Trace:
-    """The run whose states these are, the initial one first; `loop` is the number, from 0, of the state that its last
-    step returns to, `property` what the tool says is violated at its end.
+    """Return the trace through these states, the initial one first. `loop` is the zero-based index of the state that a
+    lasso returns to, and `property` the one that the tool reports as violated.
 
-    Raises UsageError (no specification) or SpecificationError (they are not states of the model's specification,
-    or the property holds of them).
+    Raises UsageError if the model has no specification, and SpecificationError if the states do not fit it or the
+    property holds in them.
     """
     require_specification(calls.loaded.name, ())
     try:

@@ -1,4 +1,4 @@
-"""The global states of a trace, one after the other: what the formats of other tools are made of."""
+"""Reconstruct the full global state after each step of a trace, for the formats that list states (ITF and TLA+)."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from ..trace.values import Value
 
 @dataclass(frozen=True)
 class GlobalState:
-    """The state after `number` steps, `step` being the last of them; None in the initial state.
+    """The global state after `number` steps. `step` is the last of them, or None initially.
 
-    `states` are those of the processes, process 1 first, None for one that is down; `delivered` all deliveries so far.
+    `states` holds the process states, from process 1, with None for a crashed one. `delivered` is cumulative.
     """
 
     number: int
@@ -28,7 +28,7 @@ class GlobalState:
 
 
 def global_states(trace: Trace) -> Iterator[GlobalState]:
-    """The initial state, and that after each step."""
+    """Yield the initial state and the state after each step."""
     states = list(trace.initial)
     down: set[int] = set()
     in_transit: dict[int, TracePacket] = {}

@@ -1,8 +1,8 @@
-"""A trace as a TLA+ module.
+"""Export a trace as a TLA+ module.
 
-Where the model has a specification, the module is one that TLC follows: it extends the specification, and its only
-behaviour is the recorded one, as far as the specification allows it (`TraceSpec`, as in the trace modules that TLC
-writes). For other models it is a constant: the sequence `Trace` of the states.
+If the model has a specification, the module extends it with `TraceSpec`, whose only behaviour is the recorded run as
+far as the specification allows it, like the trace modules that TLC writes. For other models the module just defines the
+constant `Trace`, the sequence of states.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from ..trace.values import printable
 from .states import GlobalState, global_states
 
 PREFIX = "Trace"
-"""What the names of a module's definitions start with."""
+"""The prefix of the names that the module defines."""
 MODULE = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,60}")
 
 
 def tla(trace: Trace, module: str) -> tuple[str, str | None]:
-    """The module of this name as text, and the configuration that TLC needs for it; None where there is nothing to
-    follow. Raises UsageError for a name that TLA+ does not allow."""
+    """Return the source of the named module and its TLC configuration, which is None without a specification. Raises
+    UsageError if TLA+ does not allow the name."""
     if not MODULE.fullmatch(module):
         raise UsageError(f"{module!r} is no name of a TLA+ module: letters, digits and _, a letter first")
     try:
@@ -41,7 +41,7 @@ def tla(trace: Trace, module: str) -> tuple[str, str | None]:
 
 
 def _followed(trace: Trace, module: str) -> tuple[str, str]:
-    """Raises a PrecedeError where there is no specification of this model, these readings and bounds."""
+    """Return the module and configuration. Raises PrecedeError if no specification fits the trace."""
     require_specification(trace.model, (), trace.scenario)
     loaded = reload(trace)
     require_counterpart(trace.model, loaded.readings, trace.bounds, loaded.settings)
@@ -64,13 +64,13 @@ def _constant(trace: Trace, module: str) -> str:
 
 
 def _commented(trace: Trace, text: str) -> str:
-    """The module with what it is of above it; TLA+ ignores what comes before a module."""
+    """Prepend a description of the trace. TLA+ ignores text before a module."""
     said = f"{trace.title} ({trace.model}), {len(trace.steps)} steps, found by {trace.source}"
     return f"{_plain(said)}\n{text}"
 
 
 def _plain(said: str) -> str:
-    """A line of ASCII, which is all that TLA+ knows, that cannot be taken for the beginning of a module."""
+    """Return the text as ASCII, which TLA+ requires, without dashes that could start a module."""
     return re.sub(r"-{2,}", "-", _ascii(said))
 
 
@@ -79,20 +79,20 @@ def _ascii(text: str) -> str:
 
 
 class _Values:
-    """The states and packets of one trace as TLA+ values, each made once."""
+    """Converts the states and packets of one trace to TLA+ values, each only once."""
 
     def __init__(self) -> None:
         self._known: dict[int, Value] = {}
         self._packets: dict[int, Value] = {}
 
     def of(self, encoded: Encoded) -> Value:
-        """The value of a state, which the trace keeps."""
+        """Return a process state as a TLA+ value. It is cached by identity, as the trace keeps it alive."""
         if id(encoded) not in self._known:
             self._known[id(encoded)] = _value(encoded)
         return self._known[id(encoded)]
 
     def packet(self, packet: TracePacket) -> Value:
-        """Where a packet comes from and goes to, its message and its control information."""
+        """Return a packet as the tuple (sender, destination, message, control information)."""
         if packet.number not in self._packets:
             message = packet.message or "signal"
             self._packets[packet.number] = packet.sender, packet.to, message, _value(packet.control)
@@ -110,7 +110,7 @@ def _state(state: GlobalState, values: _Values) -> Function:
 
 
 def _value(encoded: Encoded) -> Value:
-    """An encoded value as TLA+ has it."""
+    """Convert an encoded model value to a TLA+ value."""
     if encoded is None:
         return "none"
     if isinstance(encoded, list):

@@ -1,4 +1,4 @@
-"""The formats by name, and a trace in any of them."""
+"""The table of export formats, and the function that exports a trace in any of them."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ FORMATS = {
     "python": ".py",
     "tla": ".tla",
 }
-"""The formats, and how their files end."""
+"""The file suffix of each export format."""
 
 
 def export(trace: Trace, format: str, name: str = "Trace", model: str | None = None) -> dict[str, str]:
-    """The trace in a format, as the texts of files by their endings: one, or for TLA+ two where TLC can follow it.
+    """Return the exported files' contents by suffix: one file, or for TLA+ also a TLC configuration.
 
-    `name` is that of the TLA+ module, `model` what the user calls his own model. Raises UsageError.
+    `name` is the TLA+ module's name, and `model` names the user's own model. Raises UsageError.
     """
     if format == "tla":
         module, configuration = tla(trace, name)

@@ -1,9 +1,9 @@
-"""Every JSON format that precede writes: its name, its version and its fields.
+"""The schema of every JSON format that precede writes: its name, its version, and a description of each field.
 
-Each is one JSON object that starts with `format` and `version`. A field is named by its path: `steps[].label` is the
-field `label` of every entry of the list `steps`, `properties.*.note` the field `note` of whatever is under
-`properties`. Fields that are added keep the version; a field that goes, or changes its meaning, raises it. Traces of
-older versions are still read (`checker.trace.version1`).
+Each document is one JSON object that starts with `format` and `version`. A field is named by its path: `steps[].label`
+is the field `label` of every entry of the list `steps`, and `properties.*.note` the field `note` of every value in
+`properties`. Adding a field keeps the version; removing one, or changing its meaning, raises it. Traces of older
+versions can still be read.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""The JSON format of an audit (`checker.formats`)."""
+"""The schema of the JSON report of `precede audit`, which checks logs for violations of FIFO and causal order.
+
+A *crown* is a cycle of crossing messages, which shows that an execution is not synchronous.
+"""
 
 from __future__ import annotations
 

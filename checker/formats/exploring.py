@@ -1,4 +1,7 @@
-"""The JSON formats of the folder of an exploration on Spark (`checker.formats`)."""
+"""The schemas of the JSON files in the folder of a Spark exploration, and of the result of `precede query`.
+
+A *level* is the set of states at one depth of the breadth-first search.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Fields that several parts of one format share (`checker.formats`)."""
+"""The class `Format`, and groups of field descriptions that several JSON schemas share."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ TOOL_FIELD = 'the version that wrote it, such as "precede 0.2.0"'
 
 @dataclass(frozen=True)
 class Format:
-    """One versioned format; `fields` says what is in each field. Every format has the field `tool`."""
+    """One versioned JSON schema. `fields` describes each field by its path. Every format has the field `tool`."""
 
     name: str
     version: int
@@ -23,7 +23,7 @@ class Format:
         object.__setattr__(self, "fields", {"tool": TOOL_FIELD, **self.fields})
 
     def document(self, **values: Any) -> dict[str, Any]:
-        """The JSON object with these fields, headed by the format, its version and what wrote it."""
+        """Return a JSON object with these values, preceded by the format's name, its version and the tool's version."""
         return {"format": self.name, "version": self.version, "tool": TOOL, **values}
 
 
@@ -62,7 +62,7 @@ COMPARISON = {
 
 
 def measured(name: str, what: str) -> dict[str, str]:
-    """The fields of the sizes of packets or signals."""
+    """Describe the fields for the size statistics of packets or signals."""
     fields = {name: f"the {what} that were in transit", f"{name}.count": "how many are distinct"}
     for measure, unit in (("units", "in the paper's own unit"), ("bytes", "counted as by Jang et al.")):
         fields[f"{name}.{measure}"] = f"their sizes {unit}; null where the model gives none, or there is nothing"
@@ -74,7 +74,7 @@ def measured(name: str, what: str) -> dict[str, str]:
 
 
 def compared_model(side: str) -> dict[str, str]:
-    """The fields of one of two algorithms."""
+    """Describe the fields that identify one of two compared algorithms; `side` is "a" or "b"."""
     return {
         side: f"algorithm {side.upper()}",
         f"{side}.model": "the model as it was named",
@@ -84,7 +84,7 @@ def compared_model(side: str) -> dict[str, str]:
 
 
 def differences(name: str) -> dict[str, str]:
-    """The fields for the cases in which one of two algorithms has more than the other."""
+    """Describe the fields for the cases in which one of two algorithms has more than the other."""
     fields = {}
     for side in ("a", "b"):
         more = f"{name}.more_{side}"
@@ -97,7 +97,7 @@ def differences(name: str) -> dict[str, str]:
 
 
 def compared(name: str, what: str, more: str) -> dict[str, str]:
-    """The fields of one thing that is compared over copies or process states."""
+    """Describe the fields for one quantity that is compared over all copies or process states."""
     return {
         name: f"{what}; null where one of the two does not say; more is {more}",
         f"{name}.count": "how many were compared; null where they are not counted",

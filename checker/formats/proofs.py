@@ -1,4 +1,8 @@
-"""The JSON formats of what Z3 is asked (`checker.formats`)."""
+"""The schemas of the JSON results of the Z3-based commands.
+
+`PROOFS`: the written proofs of the papers' claims. `BOUNDED`: bounded model checking. `MINIMAL`: smallest sets of
+control information. `THEOREM`: the automatic proof of a model.
+"""
 
 from __future__ import annotations
 

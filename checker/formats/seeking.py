@@ -1,4 +1,4 @@
-"""The JSON formats of searching for violations and of making them smaller (`checker.formats`)."""
+"""The schemas of the JSON results of shrinking a counterexample (`SHRUNK`) and of guided random search (`SEEK`)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The JSON format of `precede check --silence`."""
+"""The schema of the JSON result of `precede check --silence`, which measures sender starvation.
+
+A *silence* is a period in which a process wants to send, but the algorithm does not let it.
+"""
 
 from __future__ import annotations
 

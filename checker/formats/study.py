@@ -1,4 +1,5 @@
-"""The JSON formats of the simulation studies (`checker.formats`)."""
+"""The schemas of the JSON output of simulations. A *study* repeats a paper's experiment; a *point* is one setting of
+it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The JSON formats of what TLC is asked (`checker.formats`)."""
+"""The schemas of the JSON results of cross-checks with TLC: of one model, of one trace, and of the manifest's runs."""
 
 from __future__ import annotations
 

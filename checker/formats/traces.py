@@ -1,4 +1,4 @@
-"""The JSON formats of recorded runs (`checker.formats`)."""
+"""The schemas of a trace file (one recorded run) and of the JSON result of replaying it."""
 
 from __future__ import annotations
 

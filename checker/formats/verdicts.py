@@ -1,4 +1,7 @@
-"""The JSON format of `precede claims` and `precede readings` (`checker.formats`)."""
+"""The schema of the JSON result of `precede claims` and `precede readings`: a verdict with evidence for each row.
+
+A *row* is a claim of a paper, or a *reading*, which is one interpretation of an ambiguous step.
+"""
 
 from __future__ import annotations
 

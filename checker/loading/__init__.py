@@ -1,4 +1,7 @@
-"""Models by name: the built-in ones, and a user's own class in a Python file."""
+"""Loads a model: a built-in one by name, or a user's class from a Python file.
+
+A *reading* selects one interpretation of an ambiguous step of the paper: "J-3a" is variant a of ambiguity J-3.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ CALLS = {"start": ("me", "processes"), "send": ("state", "message"), "receive": 
 
 @dataclass(frozen=True)
 class LoadedModel:
-    """A model ready to be called; `readings` holds all its readings, id -> letter."""
+    """A model instance, ready to be called. `readings` maps each of its reading ids to the selected letter."""
 
     name: str
     model: Model
@@ -44,12 +47,11 @@ class LoadedModel:
 def load_model(
     spec: str | Path | type[Model] | Model, readings: Sequence[str] = (), settings: Sequence[str] = ()
 ) -> LoadedModel:
-    """The model `spec`, a built-in name or path/to/file.py:Class, with `readings` such as "J-3a" selected, and
-    parameters set by `settings` such as "K=5".
+    """Load the model `spec`, select `readings` such as "J-3a", and set parameters by `settings` such as "K=5".
 
-    A built-in name may be followed by a wrapper, as in ks@oldest. A file is run, as `python file.py` would run it. A
-    class or an instance may be given itself. Raises UsageError (no such model, class or reading) or SpecificationError
-    (what is there is no model).
+    `spec` is a built-in name, optionally with a wrapper as in ks@oldest; or path/to/file.py:Class, whose file is
+    executed; or a class or an instance. Raises UsageError (no such model, class or reading) or SpecificationError (the
+    object is not a model).
     """
     if isinstance(spec, Program):
         if readings or settings:
@@ -86,7 +88,6 @@ def load_model(
 
 
 def _given(model: type[Model] | Model, readings: Sequence[str], settings: Sequence[str]) -> LoadedModel:
-    """Load a model that is passed as a class or an instance."""
     cls = model if isinstance(model, type) else type(model)
     if not issubclass(cls, Model):
         raise UsageError(
@@ -106,7 +107,7 @@ def _given(model: type[Model] | Model, readings: Sequence[str], settings: Sequen
 
 
 def _name_of(cls: type[Model]) -> str:
-    """A class as a command would name it, path/to/file.py:Class; its own name where no file can be run for it."""
+    """Return "path/to/file.py:Class" for a class, or only its name if it cannot be loaded from a file."""
     file = getattr(sys.modules.get(cls.__module__), "__file__", None)
     return f"{file}:{cls.__name__}" if file and cls.__qualname__ == cls.__name__ else cls.__name__
 
@@ -118,11 +119,11 @@ def _unknown_model(spec: str) -> str:
 
 
 _counted: dict[tuple[str, str], tuple[ModuleType, Labels]] = {}
-"""The copies made so far, by the name and the source of the module."""
+"""The cache of instrumented modules, by module name and source."""
 
 
 def _counted_copy(origin: ModuleType) -> tuple[ModuleType, Labels | None]:
-    """A cached copy of a built-in module with label coverage; the module itself if it has no source."""
+    """Return a cached copy of a built-in module with label coverage; the module itself if it has no source."""
     with one_thread:
         try:
             source = inspect.getsource(origin)
@@ -158,7 +159,7 @@ def _model_class(module: ModuleType, path: str, name: str) -> type[Model]:
 
 
 def _check_class(cls: type[Model], path: str) -> None:
-    """Raises SpecificationError when a field or a method of a user's class cannot be used as it is."""
+    """Raise SpecificationError if a field or a method of a user's class does not fit the model interface."""
     undecorated = [n for n, v in vars(cls).items() if isinstance(v, Field)]
     if undecorated:
         raise SpecificationError(

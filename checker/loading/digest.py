@@ -19,7 +19,7 @@ MODELS = Path(models.__file__ or "").resolve().parent
 
 
 def named(loaded: LoadedModel) -> dict[str, Any]:
-    """The fields of a `Result` that say which model it is about."""
+    """Return the fields of a `Result` that identify the model."""
     return {
         "model": loaded.name,
         "program": loaded.model.command if isinstance(loaded.model, Program) else None,
@@ -31,14 +31,14 @@ def named(loaded: LoadedModel) -> dict[str, Any]:
 
 
 def _written(value: Any) -> str:
-    """The value of a parameter as `--set` takes it: 5, or sets of processes such as 1,2;2,3."""
+    """Format a parameter value as `--set` takes it: 5, or sets of processes such as 1,2;2,3."""
     if isinstance(value, tuple):
         return ";".join(",".join(map(str, sorted(part))) for part in value)
     return str(value)
 
 
 def digest_of(model: Model) -> str:
-    """Sixteen hexadecimal digits that change with the model's source, its readings and its parameters.
+    """Return sixteen hexadecimal digits that change with the model's source, its readings and its parameters.
 
     The source is the file of the model's class, and every file beside it (or among the built-in models) that it uses.
     """
@@ -51,7 +51,7 @@ def digest_of(model: Model) -> str:
 
 
 def _choices(model: Model) -> str:
-    """The readings and parameters of a model, and of the model that it wraps."""
+    """Format the readings and parameters of a model, and of the model that it wraps."""
     parts = [type(model).__name__]
     for field in fields(model):
         value = getattr(model, field.name, None)
@@ -64,7 +64,7 @@ def _choices(model: Model) -> str:
 
 
 def _files(model: Model) -> set[Path]:
-    """The source files of a model, of the models that it wraps, and of the neighbouring modules that they use."""
+    """Return the source files of a model, of the models that it wraps, and of the sibling modules that they use."""
     found: set[Path] = set()
     met: set[int] = set()
     left: list[tuple[Mapping[str, Any], Path | None]] = [
@@ -91,13 +91,13 @@ def _parts(model: Model) -> Iterator[Model]:
 
 
 def _namespaces(cls: type) -> Iterator[Mapping[str, Any]]:
-    """The global names of the functions of a class and of its bases."""
+    """Yield the global namespaces of the methods of a class and of its bases."""
     for base in cls.__mro__:
         yield from (value.__globals__ for value in vars(base).values() if hasattr(value, "__globals__"))
 
 
 def _used(namespace: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
-    """The global names of the modules, classes and functions that are named there."""
+    """Yield the global namespaces of the modules, classes and functions in `namespace`."""
     for value in list(namespace.values()):
         if isinstance(value, ModuleType):
             yield vars(value)
@@ -108,7 +108,7 @@ def _used(namespace: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
 
 
 def _path_of(namespace: Mapping[str, Any]) -> Path | None:
-    """The source file of a module; None where there is none to read."""
+    """Return the source file of a module's namespace; None if there is none."""
     file = namespace.get("__file__")
     path = Path(file).resolve() if isinstance(file, str) else None
     return path if path is not None and path.suffix == ".py" and path.is_file() else None

@@ -1,7 +1,7 @@
-"""Step labels: which labelled statements of a model ran, which waits were entered, which pruning steps pruned.
+"""Instruments a model for label coverage: which labelled statements ran, waited, or changed their variable.
 
-A label is the comment after a statement (`SENT = incremented(SENT, i, Dests) # s2`). `instrument` compiles a module so
-that each labelled statement of its functions leaves a mark when it runs; line numbers stay as they are.
+A *label* is the paper's step number in a trailing comment (`SENT = incremented(SENT, i, Dests) # s2`). `instrument`
+compiles a module so that each labelled statement sets a *mark*, a byte in an array, when it runs. Line numbers stay.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from typing import Any
 from ..result import LabelCount
 
 LABEL = re.compile(r"[A-Za-z]{1,12}\(?\d+[a-z]?\)?( [\w ]{1,40})?")
-"""S1, d4, RCV(4), RCV(4) loop 1: letters, a number, and words that tell parts of one step apart."""
+"""Matches S1, d4, RCV(4) or RCV(4) loop 1: letters, a number, and optional words for a part of the step."""
 
 
 MUTABLE = frozenset({dict, set, list, bytearray})
@@ -31,7 +31,7 @@ try:
 except __error__:
     __marks__[{mark}] = 1
 """
-"""The code around a statement that rewrites `name`. It calls no function of ours, since it runs millions of times."""
+"""The code around a statement that updates `name`. It calls no helper function, since it runs millions of times."""
 
 
 @dataclass
@@ -48,19 +48,19 @@ class Statement:
 
 @dataclass
 class Labels:
-    """The labelled statements of one module, and the marks that they set: byte i is 1 once mark i was set."""
+    """The labelled statements of one module, and the array of marks that they set."""
 
     statements: list[Statement] = field(default_factory=list)
     marks: bytearray = field(default_factory=bytearray)
 
     def namespace(self) -> dict[str, Any]:
-        """The names that the instrumented module needs."""
+        """Return the globals that the instrumented module needs."""
         return {"__marks__": self.marks, "__type__": type, "__mutable__": MUTABLE, "__error__": Exception}
 
     def counts(self, calls: dict[bytes, int], owners: set[str]) -> tuple[LabelCount, ...]:
-        """The labels of the classes `owners` and of the module's functions, in source order.
+        """Return the coverage of the labels in the classes `owners` and in the module's functions, in source order.
 
-        `calls` says how many calls left each combination of marks. Statements with the same label (the branches of
+        `calls` gives the number of calls for each combination of marks. Statements with the same label (the branches of
         a reading) count as one: a call that ran any of them is one call.
         """
         places: dict[str, tuple[list[int], list[int], list[int]]] = {}
@@ -80,7 +80,7 @@ class Labels:
 
 
 def instrument(source: str, filename: str) -> tuple[CodeType, Labels]:
-    """The module `source` compiled with marks for its labelled statements; raises SyntaxError as `compile` does."""
+    """Compile the module `source` with marks for its labelled statements. Raises SyntaxError as `compile` does."""
     code, labels = _instrumented(source, filename)
     return code, replace(labels, marks=bytearray(labels.marks))
 
@@ -96,7 +96,7 @@ def _instrumented(source: str, filename: str) -> tuple[CodeType, Labels]:
 
 
 def _label_comments(source: str) -> dict[int, str]:
-    """The label of each line that has one in a trailing comment."""
+    """Return the labels in trailing comments, by line number."""
     found = {}
     for token in tokenize.generate_tokens(io.StringIO(source).readline):
         text = token.string.lstrip("#").strip()
@@ -107,14 +107,14 @@ def _label_comments(source: str) -> dict[int, str]:
 
 
 class _Marker:
-    """Inserts the marks into the statement lists of a tree."""
+    """Inserts the code that sets marks into a syntax tree."""
 
     def __init__(self, comments: dict[int, str], labels: Labels) -> None:
         self.comments = comments
         self.labels = labels
 
     def mark_body(self, body: list[ast.stmt], owner: str | None, inside: bool) -> None:
-        """Marks the statements of `body`, and those within them; `inside`: the body belongs to a function."""
+        """Instrument the statements of `body` recursively. Labels count only if `in_function`."""
         marked: list[ast.stmt] = []
         for statement in body:
             label = self._take_label(statement) if inside else None
@@ -153,7 +153,7 @@ class _Marker:
 
 
 def _bodies(statement: ast.stmt) -> Iterator[tuple[list[ast.stmt], bool]]:
-    """The statement lists directly within a statement, and whether it is a function that holds them."""
+    """Yield each block directly inside a statement, and whether it is a function body."""
     is_function = isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef)
     for name in ("body", "orelse", "finalbody"):
         if getattr(statement, name, None):
@@ -163,7 +163,7 @@ def _bodies(statement: ast.stmt) -> Iterator[tuple[list[ast.stmt], bool]]:
 
 
 def _own_lines(statement: ast.stmt) -> range:
-    """The lines of a statement without those of the statements in it."""
+    """Return the line numbers of a statement, without those of its nested blocks."""
     last = statement.end_lineno or statement.lineno
     inner = [body[0].lineno for body, _ in _bodies(statement)]
     if inner:
@@ -172,7 +172,7 @@ def _own_lines(statement: ast.stmt) -> range:
 
 
 def _wait_of(statement: ast.stmt) -> ast.Return | None:
-    """The `return None` (or an empty tuple or list) that is all an `if` does."""
+    """Return the `return None` (or empty tuple or list) of an `if` that does nothing else; otherwise None."""
     if not isinstance(statement, ast.If) or statement.orelse or len(statement.body) != 1:
         return None
     only = statement.body[0]
@@ -184,7 +184,7 @@ def _wait_of(statement: ast.stmt) -> ast.Return | None:
 
 
 def _rewritten(statement: ast.stmt) -> list[str]:
-    """The names that a statement assigns and reads."""
+    """Return the names that a statement both reads and assigns."""
     if isinstance(statement, ast.AugAssign):
         return [statement.target.id] if isinstance(statement.target, ast.Name) else []
     if not isinstance(statement, ast.Assign | ast.AnnAssign) or statement.value is None:
@@ -196,7 +196,7 @@ def _rewritten(statement: ast.stmt) -> list[str]:
 
 
 def _read(expression: ast.expr) -> set[str]:
-    """The names of the surrounding function that an expression certainly reads: not those of its own scopes."""
+    """Return the variables of the enclosing function that an expression reads, ignoring its inner scopes."""
     nodes = list(ast.walk(expression))
     bound = {n.id for n in nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)}
     lambdas = {n.id for f in nodes if isinstance(f, ast.Lambda) for n in ast.walk(f) if isinstance(n, ast.Name)}
@@ -204,7 +204,7 @@ def _read(expression: ast.expr) -> set[str]:
 
 
 def _code(text: str, where: ast.stmt) -> list[ast.stmt]:
-    """Statements of our own, at the place of the model's statement."""
+    """Parse `text` into statements that have the source location of `where`."""
     statements = ast.parse(text).body
     for statement in statements:
         for node in ast.walk(statement):

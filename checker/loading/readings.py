@@ -1,4 +1,7 @@
-"""Readings by id: `--reading J-3a` becomes the letter of a field of the model."""
+"""Parses the options that configure a model: `--reading J-3a`, `--set K=5` and `--set "groups=1,2;2,3"`.
+
+A *reading* is an interpretation of an ambiguous step of a paper: "J-3a" selects variant a of the ambiguity J-3.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ FORM = re.compile(r"([A-Za-z]+-\d+)([A-Za-z]*)")
 
 
 def select_readings(name: str, model: type[Model], chosen: Sequence[str]) -> dict[str, str]:
-    """All readings of `model`, id -> letter: the defaults, with those of `chosen` ("J-3a") put in their place."""
+    """Return the letter of every reading of `model`, by id: the defaults, overridden by `chosen` such as "J-3a"."""
     letters: dict[str, str] = {}
     for reading_id, (field, reading) in model.readings().items():
         if field.default not in reading.variants:

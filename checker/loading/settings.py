@@ -16,7 +16,7 @@ SETS = re.compile(r"\d{1,4}(,\d{1,4})*(;\d{1,4}(,\d{1,4})*)*", re.ASCII)
 
 
 def select_settings(name: str, model: type[Model], chosen: Sequence[str]) -> dict[str, Any]:
-    """The parameters named in `chosen`, such as "K=5": name of the field -> value. Raises UsageError."""
+    """Parse parameter settings such as "K=5" into values by field name. Raises UsageError."""
     parameters = model.parameters()
     values: dict[str, Any] = {}
     for text in chosen:
@@ -41,7 +41,7 @@ def select_settings(name: str, model: type[Model], chosen: Sequence[str]) -> dic
 
 
 def sets_of(text: str, option: str) -> Sets:
-    """Sets of processes written as "1,2;2,3". Raises UsageError."""
+    """Parse sets of processes written as "1,2;2,3". Raises UsageError."""
     if not SETS.fullmatch(text):
         raise UsageError(f"{option}: write sets of processes such as 1,2;2,3")
     return tuple(frozenset(map(int, part.split(","))) for part in text.split(";"))

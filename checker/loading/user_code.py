@@ -1,4 +1,4 @@
-"""A user's Python file: run once, with errors that name the file and the line."""
+"""Runs user code: executes each Python file once, redirects its output, and reports its errors with file and line."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from .labels import Labels, instrument
 
 @dataclass(frozen=True)
 class UserFile:
-    """A file that was run: its module, whose labelled statements count, and its source."""
+    """An executed user file: its source, its instrumented module, and its labels."""
 
     source: bytes
     module: ModuleType
@@ -33,19 +33,19 @@ class UserFile:
 
 
 _files: dict[tuple[Path, bytes], UserFile] = {}
-"""The files run so far, by path and source.
+"""The files executed so far, by path and source.
 
 So a model and a property from one file share its classes, and an edited file becomes a new module.
 """
 
 one_thread = RLock()
-"""Held while a model's code runs: the marks of its labels, and where `print` writes, belong to the whole process."""
+"""Held while user code runs, because the coverage marks and `sys.stdout` are shared by all threads."""
 hold_while_forking(one_thread)
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 _callers: set[CodeType] = set()
-"""The code of the functions that call a user's code."""
+"""The code objects of the functions that are decorated with `calls_user_code`."""
 
 
 def run_file(path: Path) -> UserFile:
@@ -139,27 +139,27 @@ class _Redirected:
 
 
 def prints_to_stderr() -> AbstractContextManager[None]:
-    """A context for user code: standard output belongs to the result, which may be JSON."""
+    """Return a context in which user code prints to standard error: standard output is reserved for the result."""
     return _Redirected()
 
 
 def calls_user_code(function: Function) -> Function:
-    """Decorates a function that calls a user's code: `running_call` finds its calls."""
+    """Mark a function as an entry point into user code, so that `find_user_call_frame` finds its frames."""
     _callers.add(function.__code__)
     return function
 
 
 def running_call(frame: FrameType | None) -> FrameType | None:
-    """The frame of the call into a user's code that contains `frame`, or None. One call always gives the same frame."""
+    """Return the frame of the call into user code that encloses `frame`, or None. The frame identifies the call."""
     while frame is not None and frame.f_code not in _callers:
         frame = frame.f_back
     return frame
 
 
 def raise_if_stop(error: BaseException) -> None:
-    """Raise `error` again if it is a request to end, such as Ctrl-C, that arrived while a user's code ran.
+    """Re-raise `error` if it is a request to stop, such as Ctrl-C, that arrived while user code ran.
 
-    Everything else was raised by that code, a KeyboardInterrupt too, unless Python itself turns Ctrl-C into one now.
+    A plain KeyboardInterrupt counts only if Python's default SIGINT handler is active; else the user code raised it.
     """
     by_python = signal.getsignal(signal.SIGINT) is signal.default_int_handler
     if isinstance(error, Stop) or (by_python and isinstance(error, KeyboardInterrupt)):
@@ -167,17 +167,17 @@ def raise_if_stop(error: BaseException) -> None:
 
 
 def listed(names: Sequence[str], most: int = 12) -> str:
-    """Names for an error of one line; of many only the first."""
+    """Join the first `limit` names with commas, for a one-line error message."""
     return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "") or "none"
 
 
 def line_in(error: BaseException, filename: str) -> int | None:
-    """The line of `filename` in which `error` arose, the innermost; None when it did not pass through that file."""
+    """Return the innermost line of `filename` in the traceback of `error`; None if the file does not occur."""
     frames = traceback.extract_tb(error.__traceback__)
     return next((frame.lineno for frame in reversed(frames) if frame.filename == filename), None)
 
 
 def one_line(error: BaseException) -> str:
-    """The type and the text of an exception, without line breaks."""
+    """Format the type and the message of an exception in one line."""
     text = " ".join(str(error.msg if isinstance(error, SyntaxError) else error).split())
     return f"{type(error).__name__}: {text}" if text else type(error).__name__

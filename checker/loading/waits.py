@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from functools import cache
 
 Answers = frozenset[int]
-"""The ranks of the values that a piece of code can return: NOTHING, HOLDS, DELIVERS."""
+"""The ranks of the values that a piece of code can return: `NOTHING` < `HOLDS` (buffers the message) < `DELIVERS`."""
 Known = frozenset[tuple[str, Answers]]
 """For each local name, the ranks of the values that it may hold."""
 After = Callable[[Known], Answers]
@@ -21,27 +21,27 @@ Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
 def is_nothing(value: ast.expr | None) -> bool:
-    """Whether a returned value says that no step is possible: None, or no alternatives."""
+    """Return whether a returned expression means that no step is possible: None, or an empty tuple or list."""
     if value is None or (isinstance(value, ast.Constant) and value.value is None):
         return True
     return isinstance(value, ast.Tuple | ast.List) and not value.elts
 
 
 def side_that_goes_on(node: ast.If, function: Function) -> bool | None:
-    """True when the body of `node` gets further than its other side, False when the other side does, None when both get
-    equally far. The other side is the `else`, or what follows."""
+    """Return True if the body of `node` ranks higher than its other branch, False if lower, and None if they tie. The
+    other branch is the `else`, or the code that follows."""
     body, other = _Reading(node).sides(function)
     return None if body == other else body > other
 
 
 def expression_that_goes_on(value: ast.IfExp) -> bool | None:
-    """Like `side_that_goes_on`, for `value if test else other`."""
+    """Like `proceeding_branch`, for a conditional expression `value if test else other`."""
     body, other = _reach(_answers(value.body, frozenset())), _reach(_answers(value.orelse, frozenset()))
     return None if body == other else body > other
 
 
 class _Reading:
-    """Follows all paths through a function, and notes what the two sides of one `if` answer."""
+    """Follows all paths through a function, and collects the ranks that each branch of one `if` can return."""
 
     def __init__(self, node: ast.If) -> None:
         self._node = node
@@ -49,7 +49,7 @@ class _Reading:
         self._other: Answers = frozenset()
 
     def sides(self, function: Function) -> tuple[tuple[int, int], tuple[int, int]]:
-        """How far the body and the other side get."""
+        """Return the sort keys of the body and of the other branch."""
         self._block(function.body, lambda _: frozenset({NOTHING}))(frozenset())
         return _reach(self._body), _reach(self._other)
 
@@ -59,7 +59,7 @@ class _Reading:
         return after
 
     def _statement(self, statement: ast.stmt, after: After) -> After:
-        """The possible results from `statement` on, given the results `after` of the code that follows it."""
+        """Return the continuation from `statement` on, given the continuation `after` of the code that follows it."""
         if isinstance(statement, ast.Return):
             return lambda known: _answers(statement.value, known)
         if isinstance(statement, ast.Raise):
@@ -107,7 +107,7 @@ def _assigned(statement: ast.Assign | ast.AnnAssign, value: ast.expr, after: Aft
 
 
 def _answers(value: ast.expr | None, known: Known) -> Answers:
-    """The ranks of a returned expression. An expression of unknown form counts as a delivery."""
+    """Return the ranks of a returned expression. An expression of unknown form counts as a delivery."""
     if is_nothing(value):
         return frozenset({NOTHING})
     if isinstance(value, ast.IfExp):
@@ -125,5 +125,5 @@ def _is_step(value: ast.expr) -> bool:
 
 
 def _reach(answers: Answers) -> tuple[int, int]:
-    """A sort key for branches: the lowest rank, then the highest. A branch that only raises sorts first."""
+    """Return the lowest and the highest rank of a branch. A branch that only raises sorts first."""
     return (min(answers), max(answers)) if answers else (-1, -1)

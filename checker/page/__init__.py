@@ -1,4 +1,4 @@
-"""A run as one page: a story to play, with states, the reasons for waits, and branches. README.md lists the modules."""
+"""The trace viewer: an HTML page that plays a run, with its states, the reasons for waits, and alternative steps."""
 
 from .building import page
 from .document import document_of

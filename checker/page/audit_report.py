@@ -1,4 +1,5 @@
-"""The page of an audit: verdict, violations with their runs, costs, and what was read. Texts of logs stay text."""
+"""The HTML report of a log audit: verdict, violations with playable runs, costs and inputs. Text from logs is
+escaped."""
 
 from __future__ import annotations
 
@@ -21,11 +22,11 @@ from .building import STYLES, bundle, document, embedded, hashed, read_asset
 from .document import document_of
 
 MOST_LISTED = 100
-"""Executions, logs and problems on a page."""
+"""The maximum number of executions, logs and problems listed on a page."""
 
 
 def audit_page(audited: Audited) -> str:
-    """The page as the text of one HTML file that loads nothing from elsewhere."""
+    """Return the report as one self-contained HTML file."""
     runs: list[Trace] = []
     executions = report.ranked(audited)[:MOST_LISTED]
     details = []
@@ -55,7 +56,7 @@ def audit_page(audited: Audited) -> str:
 
 
 def _execution(execution: dict[str, Any], traces: Sequence[Trace], runs: list[Trace]) -> Iterator[str]:
-    """The card of one execution; the traces that it links to are added to `runs`."""
+    """Yield the HTML card of one execution, and append the traces that it links to to `runs`."""
     yield f'<section class="card"><h2>Execution {_text(execution["execution"])}</h2>'
     yield _lines([*report.findings(execution), *report.remarks(execution, MOST_LISTED)])
     by_delivery = {
@@ -93,7 +94,7 @@ def _execution(execution: dict[str, Any], traces: Sequence[Trace], runs: list[Tr
 
 
 def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
-    """A table of cells that are markup already."""
+    """Return an HTML table. The cells must already be escaped markup."""
     names = "".join(f'<th scope="col">{name}</th>' for name in head)
     body = "".join(f"<tr>{''.join(f'<td>{cell}</td>' for cell in row)}</tr>" for row in rows)
     return f'<div class="audit-table" tabindex="0"><table><thead><tr>{names}</tr></thead>{body}</table></div>'

@@ -1,8 +1,8 @@
-"""Which part of a waiting packet, and which part of its receiver's state, make it wait.
+"""Find which part of a waiting packet, and which part of its receiver's state, cause the wait.
 
-This works on any model, without its help. The model is offered the packet once more, with numbers that record when a
-carried number is compared with a stored one. Each suspect is then confirmed by experiment: the model takes the packet
-when all reported parts are changed, and does not when any one of them is left as it was.
+This works for any model without its cooperation. The model is offered the packet again, with instrumented integers that
+log comparisons between carried and stored numbers. Experiments then confirm the suspects: the model accepts the packet
+if all reported parts are changed, and refuses it if any one is left unchanged.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from ..loading.user_code import one_thread
 from ..trace.values import encode
 
 Path = tuple[str | int, ...]
-"""Leads to a part of an encoded value: names of fields, and positions from 0 in tuples and in sorted sets."""
+"""A path into an encoded value: field names, and zero-based positions in tuples and sorted sets."""
 NUMBER: Path = ("#number",)
-"""Stands for the number of the message, which a packet carries outside its control information."""
+"""The pseudo-path of the message number, which a packet carries outside its control information."""
 MOST_BLOCKERS = 12
 
 
 class Blocker(NamedTuple):
-    """A part of the control information, and the stored number that it was compared with, if there is one."""
+    """A cause of a wait: a part of the packet, and the stored number that it was compared with, if any."""
 
     carried: Path
     stored: Path | None
 
 
 def blockers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
-    """What makes `packet` wait in `state`; empty where no experiment makes the model take it."""
+    """Return the causes of the packet's wait in `state`, or [] if no experiment makes the model accept it."""
     with one_thread, isolate_caches(model):
         for experiment in (_compared_numbers, _awaited_entries):
             with suppress(Exception):  # a model may fail on values that no run produces
@@ -50,7 +50,7 @@ def _takes(model: Any, state: State, packet: Packet | Signal) -> bool:
 
 
 def _compared_numbers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
-    """Move stored numbers to what the packet asks for, one after the other, until the model takes it."""
+    """Adjust the stored numbers to the packet's demands, one at a time, until the model accepts it."""
     log: list[tuple[Blocker, int]] = []
     watched = packet._replace(control=_rebuilt(packet.control, lambda n, path: _Watched.of(n, log, path, None, 0)))
     if isinstance(watched, Packet):
@@ -88,7 +88,7 @@ def _compared_numbers(model: Model, state: State, packet: Packet | Signal) -> li
 
 
 def _awaited_entries(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
-    """Empty the packet's sets, then put back every entry with which the model still takes it."""
+    """Empty the packet's sets, then restore each entry with which the model still accepts the packet."""
 
     def takes(dropped: Collection[Path]) -> bool:
         return _takes(model, state, packet._replace(control=_rebuilt(packet.control, lambda n, _: n, dropped)))
@@ -118,9 +118,9 @@ def _comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]
 
 
 class _Watched(int):
-    """A number that remembers the carried and the stored number it was computed from; `sign` is the stored one's.
+    """An int that remembers the carried and stored numbers it came from. `sign` is the stored one's coefficient.
 
-    A comparison that involves both adds to `log` how much the stored number must grow to make the two sides equal.
+    A comparison that involves both logs how much the stored number must grow to make the two sides equal.
     """
 
     log: list[tuple[Blocker, int]]
@@ -155,7 +155,7 @@ class _Watched(int):
 
 
 def _parts(value: Any) -> list[tuple[Any, Any]]:
-    """The parts of a value, each with its name or its position in the encoded value."""
+    """Return the parts of a value, each with its field name or its position in the encoded value."""
     if isinstance(value, tuple):
         return list(zip(getattr(value, "_fields", range(len(value))), value, strict=True))
     if isinstance(value, frozenset):
@@ -165,19 +165,19 @@ def _parts(value: Any) -> list[tuple[Any, Any]]:
 
 @lru_cache(maxsize=4096)
 def _in_encoded_order(entries: frozenset[Any], _identity: int) -> list[Any]:
-    """Cached for each object, since equal sets may hold entries of different types."""
+    """Sort a set as `encode` does. Cached per object, since equal sets may hold different types."""
     encoded = encode(entries)["set"]
     return sorted(entries, key=lambda entry: (encoded.index(encode(entry)), type(entry).__qualname__))
 
 
 def _entries(value: Any, path: Path = ()) -> Iterator[Path]:
-    """The entries of the outermost sets in a value."""
+    """Yield the paths of the entries of the outermost sets in a value."""
     for key, part in _parts(value):
         yield from [(*path, key)] if isinstance(value, frozenset) else _entries(part, (*path, key))
 
 
 def _rebuilt(value: Any, number: Callable[[int, Path], int], dropped: Collection[Path] = (), path: Path = ()) -> Any:
-    """A copy of `value` with `number` applied to every integer, and without the `dropped` entries of sets."""
+    """Return a copy of `value` with `number` applied to every integer and the `dropped` set entries removed."""
     if type(value) is int:
         return number(value, path)
     parts = {k: _rebuilt(v, number, dropped, (*path, k)) for k, v in _parts(value) if (*path, k) not in dropped}

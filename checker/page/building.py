@@ -1,7 +1,7 @@
-"""One HTML file out of the page's ES modules, its style and its data: no server, no outside request, no build tool.
+"""Bundle the viewer's ES modules, style sheets and data into one HTML file that needs no server or build tool.
 
-Every module becomes one function that returns what it exports, so that names of different modules never meet. The
-content security policy allows exactly this script and this style by their hashes, and nothing from elsewhere.
+Each module becomes a function that returns its exports, so names of different modules cannot clash. The content
+security policy allows only this script and style, by their hashes.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _EXPORT = re.compile(r"^export (?=(?:async function|function|class|const) (\w+))
 
 
 def page(documents: Sequence[Mapping[str, Any]], title: str = "precede", main: str = MAIN, asks: str = "'none'") -> str:
-    """The page that shows these documents, as the text of an HTML file; `asks` is whom it may ask for more."""
+    """Return the HTML of the viewer for these documents. `asks` is the policy's connect-src value."""
     script, style = bundle(main), "".join(map(read_asset, STYLES))
     policy = (
         f"default-src 'none'; script-src '{hashed(script)}'; style-src '{hashed(style)}'; img-src data: blob:; "
@@ -37,7 +37,7 @@ def page(documents: Sequence[Mapping[str, Any]], title: str = "precede", main: s
 
 
 def static_page(title: str, body: Iterable[str], main: str | None = None) -> str:
-    """An index of pages, as the text of an HTML file. `body` is markup; `main` is the module of its script, if any."""
+    """Return the HTML of an index page. `body` is markup; `main` is its script module, if any."""
     style, script = read_asset("theme.css") + read_asset("gallery.css"), bundle(main) if main else ""
     policy = (
         f"default-src 'none'; script-src '{hashed(script)}'; style-src '{hashed(style)}'; img-src data:; "
@@ -47,7 +47,7 @@ def static_page(title: str, body: Iterable[str], main: str | None = None) -> str
 
 
 def document(title: str, policy: str, style: str, body: Iterable[str]) -> str:
-    """An HTML file with this style sheet and content security policy; `body` is markup, `title` is text."""
+    """Return an HTML file with this style and content security policy. `body` is markup; `title` is escaped."""
     return "\n".join([
         "<!DOCTYPE html>",
         '<html lang="en">',
@@ -69,13 +69,13 @@ def document(title: str, policy: str, style: str, body: Iterable[str]) -> str:
 
 
 def embedded(value: Any) -> str:
-    """JSON that can stand in a script element whatever texts it holds: nothing in it ends the element."""
+    """Return JSON that is safe in a script element: no string in it can close the element."""
     text = json.dumps(value, separators=(",", ":"), ensure_ascii=True)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
 
 
 def bundle(main: str = MAIN) -> str:
-    """The modules that `main` needs as one script, those that others need first."""
+    """Return `main` and the modules that it imports as one script, dependencies first."""
     order: list[str] = []
     _visit(main, order)
     parts = [_as_function(module) for module in order]
@@ -91,7 +91,7 @@ def _visit(module: str, order: list[str]) -> None:
 
 
 def _as_function(module: str) -> str:
-    """A module as a function that is called once and returns what the module exports."""
+    """Wrap a module in an immediately invoked function that returns its exports."""
     source = read_asset(module)
     exported = ", ".join(_EXPORT.findall(source))
     body = _IMPORT.sub(lambda found: f"const {{{found[1]}}} = {_variable(found[2])};\n", source)
@@ -104,10 +104,10 @@ def _variable(module: str) -> str:
 
 
 def read_asset(name: str) -> str:
-    """A file of the room `app`."""
+    """Return the contents of a file in the viewer's `app` folder."""
     return files(__package__).joinpath("app", name).read_text(encoding="utf-8")
 
 
 def hashed(text: str) -> str:
-    """How a content security policy names the script or style with this text."""
+    """Return the hash by which a content security policy allows this script or style."""
     return "sha256-" + base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()

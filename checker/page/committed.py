@@ -1,4 +1,4 @@
-"""The traces that come with precede, and what the registry of verdicts says of what they show."""
+"""The counterexample traces shipped with precede, as gallery exhibits captioned from the registry of verdicts."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ CHOSEN = {
 
 
 def committed_exhibits() -> list[Exhibit]:
-    """All runs that come with precede, the chosen ones first."""
+    """Return an exhibit for each shipped trace, the featured ones first."""
     files = {file.stem: file for file in committed_traces()}
     return [_exhibit(name, files[name]) for name in dict.fromkeys([*CHOSEN, *files]) if name in files]
 
@@ -39,7 +39,7 @@ def _exhibit(name: str, file: Path) -> Exhibit:
 
 
 def _statement(row: Row) -> str:
-    """What a run shows about a row. The run of a row that is not refuted changes one of the row's assumptions."""
+    """Return the caption of a row's run. If the row is not refuted, the run changes one of its assumptions."""
     if row.verdict != "refuted":
         return f"Fails only under another assumption or reading: {row.statement}"
     said = f"{row.question} An answer that fails: {row.statement}" if row.question else f"Refuted: {row.statement}"
@@ -47,7 +47,7 @@ def _statement(row: Row) -> str:
 
 
 def committed_traces() -> list[Path]:
-    """Their files, sorted by name; of two with one name the first."""
+    """Return the shipped trace files, sorted by name. If two have the same name, the first folder wins."""
     found: dict[str, Path] = {}
     for package, folder in FOLDERS:
         for file in Path(str(resources.files(package).joinpath(folder))).glob("*.json"):
@@ -56,8 +56,8 @@ def committed_traces() -> list[Path]:
 
 
 def row_of(name: str) -> Row | None:
-    """The row of the registry that a trace with this name shows: its own id, or the longest that its name begins or
-    ends with ("C-B-1-RST-1b": RST-1b)."""
+    """Return the registry row for a trace name: the one with the longest id that equals the name, or that begins or
+    ends it (RST-1b for "C-B-1-RST-1b")."""
     fitting = [
         row for row in load_registry() if name == row.id or name.startswith(f"{row.id}-") or name.endswith(f"-{row.id}")
     ]

@@ -1,7 +1,7 @@
-"""Everything that the page shows of one run, as one JSON object, which app/run.js reads.
+"""Build the JSON document that holds everything the viewer shows about one run. app/run.js reads it.
 
-States, packets and the records of steps (records.py) are stored once, in `values`, and referred to by their index
-there. Steps and packets are counted from 1, as in a trace.
+States, packets and step records (see `records`) are stored once in `values` and referenced by index. Steps and packets
+are numbered from 1, as in a trace.
 """
 
 from __future__ import annotations
@@ -25,16 +25,16 @@ from .telling import chosen_readings, meaning_of, with_names
 Document = dict[str, Any]
 AHEAD = 40_000
 SIZE = 830_000
-"""Bytes of data that leave a page, with its script and style, below a megabyte."""
+"""The data size that keeps a page, with its script and style, below one megabyte."""
 
 
 def document_of(
     trace: Trace, called: str = "", model: GivenModel = None, ahead: int = AHEAD, size: int = SIZE
 ) -> Document:
-    """The object for one trace. `called` is its name on the page; `model` is the model, unless it is built in.
+    """Return the document for a trace. `called` is its display name; `model` is needed unless it is built in.
 
-    States around the run are added for the page to branch into: up to `ahead` of them (0: none), while the object
-    stays within about `size` bytes. A trace that no model can run again gives a page of what the trace holds.
+    Up to `ahead` nearby states are added for the viewer to branch into, while the document stays within about `size`
+    bytes. If no model can replay the trace, the document holds only the recorded data.
     """
     pool = Pool()
     told = execute(trace, model, pool)
@@ -45,13 +45,13 @@ def document_of(
     document = _described(trace, called, pool) | _executed(trace, told, pool)
     if trace.violation is not None:
         document["violation"]["reasons"] = [with_names(trace, reason) for reason in _wrong_items(trace, told)]
-    if ahead and (trace.program is None or model is not None):  # a recording has no answers to other steps
+    if ahead and (trace.program is None or model is not None):  # a recorded program cannot take other steps
         document["graph"] = neighbourhood(trace, told, ahead, size - len(embedded(document)))
     return document
 
 
 def _described(trace: Trace, called: str, pool: Pool) -> Document:
-    """The fields that do not depend on whether a model runs the trace again."""
+    """Return the fields that do not depend on replaying the trace."""
     violation = None
     if trace.violation is not None:
         ring = _ring(trace)
@@ -80,7 +80,7 @@ def _described(trace: Trace, called: str, pool: Pool) -> Document:
 
 
 def _recorded(trace: Trace, pool: Pool) -> Document:
-    """The steps from the trace alone. Of the properties, only causal order can be judged from it."""
+    """Return the steps from the trace alone. Only causal order can be evaluated without a model."""
     violated = [trace.violation.property] if trace.violation else []
     ordered = ordered_so_far(trace) if violated == ["CausalOrder"] else []
     packets = {packet.number: pool.packet(packet) for step in trace.steps for packet in step.packets}
@@ -101,7 +101,7 @@ def _recorded(trace: Trace, pool: Pool) -> Document:
 
 
 def _executed(trace: Trace, told: Execution, pool: Pool) -> Document:
-    """The steps with all that the model adds."""
+    """Return the steps with the details that replaying the model adds."""
 
     def indices(items: tuple[Item, ...]) -> list[int]:
         return [pool.index([name(i.message), i.at, i.status, trace.names.reworded(i.why)]) for i in items]
@@ -129,7 +129,7 @@ def _executed(trace: Trace, told: Execution, pool: Pool) -> Document:
 
 
 def _pinpointed(trace: Trace, told: Execution) -> Trace:
-    """The trace with where its violation shows: TLC and Z3 say only what is violated."""
+    """Add the violation's process and messages to the trace. TLC and Z3 report only the property."""
     if told.witness is None or trace.violation is None:
         return trace
     found, old = told.witness, trace.violation
@@ -139,7 +139,7 @@ def _pinpointed(trace: Trace, told: Execution) -> Trace:
 
 
 def _wrong_items(trace: Trace, told: Execution) -> Iterator[str]:
-    """Why the items that violate Minimality where the trace says so are wrong."""
+    """Yield a sentence for each redundant or missing fact at the trace's Minimality violation."""
     last = trace.violated_after
     if trace.violation is None or trace.violation.property != "Minimality" or not last:
         return
@@ -158,8 +158,8 @@ def _wrong_items(trace: Trace, told: Execution) -> Iterator[str]:
 
 
 def _ring(trace: Trace) -> list[int] | None:
-    """The step and the process at which the violation shows: where the offending message is delivered too early, else
-    as in the diagram."""
+    """Return the [step, process] to highlight: the premature delivery for CausalOrder, and otherwise the point that the
+    diagram marks."""
     violation = trace.violation
     if violation is not None and violation.property == "CausalOrder" and violation.message and violation.process:
         for i, step in enumerate(trace.steps, 1):

@@ -1,4 +1,7 @@
-"""A trace taken again with the model of today, and everything that only this tells of its steps and states."""
+"""Replay a trace with the current model to collect what the viewer needs and the trace file lacks.
+
+This includes the statements that ran, the reasons for waits, the value of each property, and the enabled steps.
+"""
 
 from __future__ import annotations
 
@@ -32,17 +35,17 @@ from .records import Pool, Recorder
 from .watching import WatchedCalls
 
 GivenModel = str | Program | LoadedModel | None
-"""The model or program that the user gives for a trace; None: a built-in model, or a program's recorded answers."""
+"""The model or program that the user names for a trace. None selects a built-in model or the recording."""
 
 
 @dataclass
 class Execution:
-    """What running the model adds to a trace.
+    """The details that replaying the model adds to a trace.
 
-    `moves` and `pending` hold a record for each step. `states`, `truths` and `others` begin with the initial state:
-    the system there, whether each property holds (None: it cannot be judged), and the enabled steps other than sends.
-    `state_items` is by step (0: the initial state) and process, `packet_items` by packet. `claim` is the violated
-    property if it is a claim of a paper, and `witness` says where the violation shows if the trace does not.
+    `moves` and `pending` hold a record per step. `states`, `truths` and `others` start at the initial state and hold
+    the system, each property's value (None if unknown), and the enabled steps except sends. `state_items` is keyed by
+    (step, process) and `packet_items` by packet number. `claim` is the violated property if it is a paper's claim.
+    `witness` locates the violation if the trace does not.
     """
 
     recorder: Recorder
@@ -60,15 +63,15 @@ class Execution:
 
 @dataclass(frozen=True)
 class NotExecuted:
-    """Why the trace could not be run again, in one line."""
+    """The one-line reason why a trace could not be replayed."""
 
     reason: str
 
 
 def execute(trace: Trace, model: GivenModel = None, pool: Pool | None = None) -> Execution | NotExecuted:
-    """Run the trace again, and put the records of its steps into `pool`.
+    """Replay the trace and add the records of its steps to `pool`.
 
-    Code is never loaded because a file says so: a user's own model is named in `model`.
+    A trace file never causes code to be loaded: the user must name their own model in `model`.
     """
     if model is None and trace.program is not None:
         model = RecordedProgram.of(trace.program)
@@ -84,7 +87,7 @@ def execute(trace: Trace, model: GivenModel = None, pool: Pool | None = None) ->
 
 
 class _Executing:
-    """One run being taken again."""
+    """The state of one replay in progress."""
 
     def __init__(self, trace: Trace, run: Run, pool: Pool) -> None:
         assert isinstance(run.calls, WatchedCalls)
@@ -100,7 +103,7 @@ class _Executing:
         self.sent: dict[int, Transit] = {}
 
     def _claim(self) -> UserProperty | None:
-        """The violated property, where it is a claim of a paper."""
+        """Return the violated property if it is a paper's claim."""
         if self.trace.violation is None:
             return None
         from ..claims import CLAIMS
@@ -111,7 +114,7 @@ class _Executing:
         return claim if isinstance(claim, UserProperty) else None
 
     def done(self) -> Execution | NotExecuted:
-        """Take all steps; what asks about the whole run comes after them."""
+        """Take all steps, then compute the details that depend on the whole run."""
         for p, recorded in enumerate(self.trace.initial, 1):
             if not same(encode(self.run.locals[p].state, classes=self.classes), recorded):
                 return NotExecuted(f"the model of today starts otherwise at process {p}")
@@ -135,7 +138,7 @@ class _Executing:
         return self.found
 
     def _witness(self, last: StepTaken | None) -> Witness | None:
-        """Where the violation of a built-in property shows at the end, for a trace that does not say."""
+        """Locate the violation of a built-in property in the final state, if the trace does not."""
         violation = self.trace.violation
         if last is None or violation is None or violation.message is not None or violation.loop is not None:
             return None
@@ -153,7 +156,7 @@ class _Executing:
         return property in taken.wrong if property in AT_DELIVERIES else bool(broken_at_end(run, property))
 
     def _see(self, taken: StepTaken | None, before: dict[int, Local]) -> None:
-        """The truth of the properties in the state reached; Minimality is read off the items later."""
+        """Record the current state and its property values. Minimality is computed later from the facts."""
         truths: dict[str, bool | None] = {}
         for property in self.found.properties:
             if property in AT_DELIVERIES:
@@ -169,7 +172,7 @@ class _Executing:
         self.found.states.append(self.run.branch())
 
     def _items(self) -> None:
-        """Why every item of control information is there; for a semantic order nothing is required in this sense."""
+        """Explain each fact in the control information. Skipped for semantic order, which requires none."""
         if self.calls.model.semantic:
             return
         histories = Histories(self.trace, _all_sent(self.pasts.values()))
@@ -187,7 +190,7 @@ class _Executing:
             self._judge_minimality()
 
     def _judge_minimality(self) -> None:
-        """Minimality of each state: of the states of all processes, and of the copies in transit."""
+        """Evaluate Minimality after each step, over all process states and all copies in transit."""
         exact_state: dict[int, bool] = {}
         in_transit: dict[int, bool] = {}
         for i, truths in enumerate(self.found.truths):
@@ -209,7 +212,7 @@ def _exact(items: Sequence[Item]) -> bool:
 
 
 def _all_sent(locals_: Iterable[Local]) -> list[Sent]:
-    """Every message sent in these pasts, once."""
+    """Return every message sent in these pasts, without duplicates."""
     found: dict[MessageId, Sent] = {}
     for local in locals_:
         for sent in local.past.sent:

@@ -1,6 +1,7 @@
-"""The index of a gallery: chosen runs first, then chapters by paper and by what goes wrong, with a search.
+"""The index page of a gallery of runs: featured runs first, then chapters by paper and by kind of failure.
 
-The index is plain HTML that works without its script; app/gallery.js adds the search and the other order of chapters.
+Each run has a card with an SVG thumbnail. The index is plain HTML that works without scripts. app/gallery.js adds a
+search box and grouping by failure.
 """
 
 from __future__ import annotations
@@ -41,10 +42,10 @@ SIGNS = (
 
 @dataclass(frozen=True)
 class Exhibit:
-    """One run: its name, the statement that it is about and why that fails, and the file of its page.
+    """A run in the gallery: its name, the statement that it refutes (`shows`), the reason, and its page's file.
 
-    `headline` is given for the runs that are shown first. `about` is the model whose chapter it belongs to, where that
-    is not the model of the trace.
+    Only featured runs have a `headline`. `about` names the model whose chapter it belongs to, if that differs from the
+    trace's model.
     """
 
     name: str
@@ -57,7 +58,7 @@ class Exhibit:
 
     @property
     def paper(self) -> str:
-        """The authors of the algorithm; the title of one that has no paper."""
+        """The authors of the algorithm, or its title if it has no paper."""
         model = CATALOG.get((self.about or self.trace.model).partition("@")[0])
         authors = [part.split()[-1] for part in model.source.split(", ") if part[1:2] == "."] if model else []
         if len(authors) > 1:
@@ -66,14 +67,14 @@ class Exhibit:
 
     @property
     def failure(self) -> str:
-        """What goes wrong, as the title of a chapter."""
+        """The kind of failure, as a chapter title."""
         if self.trace.violation is None:
             return "Two algorithms differ" if self.trace.source == "precede compare" else "No violation is recorded"
         return FAILURES.get(self.trace.violation.property, "Another statement about the algorithm fails")
 
 
 def gallery(exhibits: Iterable[Exhibit], title: str) -> str:
-    """The index as the text of an HTML file."""
+    """Return the HTML of the gallery's index page."""
     runs = list(exhibits)
     chosen = "".join(_card(run, run.headline) for run in runs if run.headline)
     body = [
@@ -93,7 +94,7 @@ def gallery(exhibits: Iterable[Exhibit], title: str) -> str:
 
 
 def _grouped(runs: Sequence[Exhibit], key: Callable[[Exhibit], str]) -> list[tuple[str, list[Exhibit]]]:
-    """The largest group first."""
+    """Group the runs by `key`, the largest group first."""
     groups = defaultdict(list)
     for run in runs:
         groups[key(run)].append(run)

@@ -1,8 +1,8 @@
-"""What the history of a run requires of control information, and why each item is there or should not be.
+"""Explain, for the viewer, why each fact in a state or packet is required, redundant or missing.
 
-The Propagation Constraints of Kshemkalyani and Singhal (Section 3): that message m must still reach d has to be known
-from the send of m on, until either the delivery of m at d lies in the past, or a later message to d has m in its past
-and stands for it.
+A fact says "message m must still reach d". The Propagation Constraints of Kshemkalyani and Singhal (Section 3) require
+it from the send of m until the causal past contains the delivery of m at d, or a later message to d that covers m, that
+is, has m in its own past.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from ..trace.data import Trace
 
 
 class Item(NamedTuple):
-    """One fact, "`message` must still reach `at`", of a packet or a state.
+    """The fact "`message` must still reach `at`" in a packet or state, with a sentence `why`.
 
-    `status`: required, redundant (asserted but not required), missing (required but not asserted), or needed (required,
-    where the model does not say what its control information asserts). `why` is a sentence, from the history.
+    `status` is required, redundant (asserted but not required), missing (required but not asserted), or needed
+    (required, in a model that does not report its facts).
     """
 
     message: MessageId
@@ -32,10 +32,10 @@ class Item(NamedTuple):
 
 
 class Histories:
-    """The sends and deliveries of one run, and which message stands for which."""
+    """The sends, deliveries and covering messages of one run, indexed to explain facts."""
 
     def __init__(self, trace: Trace, sent: Iterable[Sent]) -> None:
-        """`sent`: every message of the run with its past."""
+        """Index the run. `sent` holds each of its messages with its causal past."""
         self._sent_in = {step.id: i for i, step in enumerate(trace.steps, 1) if step.is_send}
         self._delivered_in: dict[Fact, int] = {}
         for i, step in enumerate(trace.steps, 1):
@@ -48,7 +48,7 @@ class Histories:
                     self._covers.setdefault((m, d), []).append(s.id)
 
     def required(self, past: Past) -> frozenset[Fact]:
-        """The facts required at a point with this past: the same as `Past.required`."""
+        """Return the facts that this past requires, as `Past.required` does."""
         known = {s.id for s in past.sent}
         open_ = {(s.id, d) for s in past.sent for d in s.message.dests} - past.delivered
         return frozenset(fact for fact in open_ if known.isdisjoint(self._covers.get(fact, ())))
@@ -56,7 +56,7 @@ class Histories:
     def items(
         self, asserted: frozenset[Fact] | None, past: Past, copy_of: Sent | None = None, to: int = 0
     ) -> tuple[Item, ...]:
-        """Every fact of a state with this past, or of the copy of a message to `to`, sorted."""
+        """Return the sorted facts of a state with this past, or of the copy of `copy_of` to `to`."""
         others = copy_of.message.dests - {to} if copy_of else frozenset()
         required = frozenset(fact for fact in self.required(past) if fact[1] not in others)
         return tuple(
@@ -77,7 +77,7 @@ class Histories:
         return f"{self._sent(message, at)}, and nothing in the past here shows it delivered there"
 
     def _end(self, fact: Fact) -> str:
-        """Which of the two fixed points ends the need for a fact in this run, the earlier one first."""
+        """Describe the delivery and the covering send that end the need for a fact, the earlier first."""
         at = fact[1]
         ends = [
             (self._sent_in.get(by, 0), f"{name(by)}, {self._sent(by, at)}, stands for it")
@@ -109,8 +109,8 @@ class Histories:
 
 
 def ordered_so_far(trace: Trace) -> list[bool]:
-    """Of the initial state and that after each step, whether all deliveries so far were in causal order: from the trace
-    alone, for a run that no model can take again."""
+    """Return, for the initial state and after each step, whether all deliveries so far were in causal order. This uses
+    only the trace, for runs that no model can replay."""
     pasts = {p: Past() for p in range(1, trace.bounds.processes + 1)}
     sent: dict[MessageId, Sent] = {}
     found = [True]

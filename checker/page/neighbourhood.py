@@ -1,7 +1,7 @@
-"""The global states around a recorded run, as a graph that lets the page branch without a server.
+"""Precompute the graph of global states near a recorded run, so that the viewer can branch without a server.
 
-States nearest to the run are explored first. A send that the run does not have counts as six steps, so that other
-orders of the same messages can be followed to their end before the page is full.
+States nearest to the run are explored first. A send that is not in the run counts as six steps, so that other orders of
+the same messages can be followed to their end before the size limit is reached.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ from .telling import with_names
 
 NEW_SEND = 6
 SHORT_RUN = 20
-"""A run of more steps gets fewer states, in proportion: a state costs more time the longer its past is."""
+"""Longer runs get proportionally fewer states, since a state with a longer past takes more time."""
 NEVER, LATER, UNKNOWN = 0, 1, 2
-"""Whether the property that the recorded run violates can be violated in or after a state."""
+"""A state's outlook: whether the recorded run's violated property can be violated in or after it."""
 
 
 @dataclass
 class _Node:
-    """A global state. An edge is (move, target node, *violations by that step); `edges` is None until explored."""
+    """A global state. An edge is (move, target node, *violations of that step). `edges` is None until explored."""
 
     run: Run
     pending: int
@@ -45,10 +45,10 @@ class _Node:
 
 
 def neighbourhood(trace: Trace, told: Execution, states: int, size: int) -> dict[str, Any]:
-    """The graph around a run, which stops growing at `states` further states or `size` bytes.
+    """Return the graph around a run, limited to `states` additional states and `size` bytes.
 
-    `nodes` holds [pending, violations, outlook, edges] of each state, without edges where the graph ends; `recorded`
-    has the node of each state of the run; `complete` says that every run within the bounds is in the graph.
+    `nodes` holds [pending, violations, outlook, edges] per state, without edges at the frontier. `recorded` gives the
+    node of each state of the run. `complete` says that the graph contains every run within the bounds.
     """
     graph = _Graph(trace, told)
     recorded = [graph.node(run) for run in told.states]
@@ -79,7 +79,7 @@ class _Graph:
         self._inexact: dict[object, bool] = {}
 
     def node(self, run: Run) -> int:
-        """The number of the state that `run` has reached."""
+        """Return the number of the state that `run` has reached, adding a node if it is new."""
         key = run.global_state(), run.deliveries if "TotalOrder" in self.judged else None
         if key not in self._numbers:
             broken = [self._violation(p, explained(run, p, ())) for p in self.judged if self._is_broken(run, p)]
@@ -89,7 +89,7 @@ class _Graph:
         return self._numbers[key]
 
     def explore(self, recorded: list[int], most_nodes: int, most_bytes: int) -> None:
-        """Find the steps of states, the nearest first; among equally near ones, those near either end of the run."""
+        """Expand states nearest first, breaking ties in favour of those near either end of the run."""
         queue = sorted((0, min(len(recorded) - step, step + 2), number) for step, number in enumerate(recorded))
         while queue and len(self.nodes) < most_nodes:
             if self.pool.size + self._bytes > most_bytes:
@@ -102,7 +102,7 @@ class _Graph:
                 found = list(self._edges(node.run))
             except PrecedeError:
                 if node.run.calls.program:
-                    return  # each further failure could cost the time limit of an answer
+                    return  # each further failure could cost the program's full timeout
                 continue  # the model fails away from the recorded run: the graph ends here
             node.edges = [edge for _, edge in found]
             self._bytes += _size(node.edges)
@@ -142,7 +142,7 @@ class _Graph:
         return any(known[local.key] for local in run.locals.values()) or any(known[t.key] for t in transits)
 
     def outlooks(self) -> list[int]:
-        """NEVER only where every state that can follow was explored. Runs that go on for ever are not looked for."""
+        """Return each state's outlook: NEVER only if all its successors were explored. Ignores infinite runs."""
         violation = self.trace.violation
         if violation is None or violation.loop is not None or violation.property not in self.judged:
             return [UNKNOWN] * len(self.nodes)
@@ -167,5 +167,5 @@ class _Graph:
 
 
 def _size(numbers: object) -> int:
-    """The bytes that nested lists of numbers take as JSON, with a comma."""
+    """Return the size in bytes of nested lists of numbers as JSON, plus a comma."""
     return len(str(numbers).replace(" ", "")) + 1

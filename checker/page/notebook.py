@@ -1,4 +1,5 @@
-"""Traces and results in a notebook: the page itself, in a frame of its own that can reach nothing of the notebook."""
+"""Display traces and results in a Jupyter notebook. The viewer runs in a sandboxed iframe, isolated from the
+notebook."""
 
 from __future__ import annotations
 
@@ -15,19 +16,19 @@ from .building import page
 from .pairs import shown
 
 HEIGHT = 900
-"""Of the frame, in pixels; the page scrolls in it."""
+"""The height of the iframe in pixels. The viewer scrolls inside it."""
 AHEAD = 300
-"""States around the run to branch into: few, so that a cell is shown at once."""
+"""The number of nearby states to precompute, kept small so that a cell renders at once."""
 _CELL = 'style="text-align:left;padding:2px 12px 2px 0"'
 
 
 def trace_in_notebook(trace: Trace) -> str:
-    """A frame with the page of a trace."""
+    """Return an iframe that shows the viewer for a trace."""
     return _framed(page([shown(trace, ahead=AHEAD)], printable(trace.title or trace.model)))
 
 
 def result_in_notebook(result: Result) -> str:
-    """The verdicts as a table, and below it the counterexample, where it can be taken again from the result alone."""
+    """Return a table of verdicts, followed by the counterexample if the result suffices to replay it."""
     rows = "".join(
         f"<tr><th {_CELL}>{_text(p.name)}</th><td {_CELL}>{_text(p.verdict)}</td>"
         f"<td {_CELL}>{_text(p.witness.explanation if p.witness else p.note)}</td></tr>"
@@ -41,8 +42,8 @@ def result_in_notebook(result: Result) -> str:
 
 
 def _counterexample(result: Result) -> Trace | None:
-    """The trace of the first violation. A result holds no parameters, no code and no script, so only that of a built-in
-    model without parameters, of a run without a script."""
+    """Return the trace of the first violation, or None. A result stores no parameters, code or scenario, so this works
+    only for a built-in model without parameters and without a scenario."""
     from ..calls import ModelCalls
     from ..loading import load_model
     from ..trace import record

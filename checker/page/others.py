@@ -1,4 +1,4 @@
-"""The steps that are possible in a state of a run."""
+"""List and describe the steps enabled in a state of a run, so that the viewer and the stepper can offer them."""
 
 from __future__ import annotations
 
@@ -16,33 +16,33 @@ MOST_MULTICASTING = 5
 
 
 class Other(NamedTuple):
-    """An enabled step, and its description."""
+    """An enabled event and its description."""
 
     event: Event
     label: str
 
 
 def offers_all_sends(trace: Trace) -> bool:
-    """Whether the page offers sends that the run does not have: in a long run or a large system they are too many."""
+    """Return whether the viewer offers sends that the run lacks. Long runs and large systems have too many."""
     bounds = trace.bounds
     most = MOST_MULTICASTING if bounds.dests == "multicast" else 2 * MOST_MULTICASTING
     return trace.scenario is not None or (len(trace.steps) <= LONGEST_WITH_SENDS and bounds.processes <= most)
 
 
 def enabled_steps(run: Run) -> tuple[Other, ...]:
-    """The enabled steps, receives first, as they are described in traces."""
+    """Return all enabled steps, receives first, labelled as in traces."""
     sends = (Other(event, label_of(run, event)) for event in run.enabled_sends())
     return (*enabled_but_sends(run), *sends)
 
 
 def enabled_but_sends(run: Run) -> tuple[Other, ...]:
-    """The same without the sends, of which there are many and which are costly to find out."""
+    """Return the enabled steps except sends, which are numerous and expensive to enumerate."""
     events = (*run.enabled_receives(), *run.enabled_internals(), *run.enabled_joints(), *run.enabled_faults())
     return tuple(Other(event, label_of(run, event)) for event in events)
 
 
 def label_of(run: Run, event: Event) -> str:
-    """An enabled event in words, alternatives of the model told apart."""
+    """Describe an enabled event, numbering the model's nondeterministic alternatives."""
     alternative = getattr(event, "alternative", 0)
     more = f" (alternative {alternative})" if alternative else ""
     if isinstance(event, SendEvent):
@@ -58,7 +58,7 @@ def label_of(run: Run, event: Event) -> str:
 
 
 def _message_of(run: Run, event: FaultEvent) -> Message | None:
-    """The message of the packet that a fault is about."""
+    """Return the message of the packet that a fault affects."""
     if event.sender is None:
         return None
     sent = run.on_channel(event.sender, event.process)[event.place].sent

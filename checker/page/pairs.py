@@ -1,4 +1,5 @@
-"""Two runs side by side: the same schedule under two algorithms, and the steps in which they first differ."""
+"""Show two runs side by side in the viewer: one schedule under two algorithms, and the steps where they first
+differ."""
 
 from __future__ import annotations
 
@@ -26,11 +27,11 @@ from .telling import chosen_readings
 
 COMPARED = "precede compare"
 Difference = tuple[int, str]
-"""A step, from 1, and a sentence about it."""
+"""A step number, from 1, and a sentence that describes the difference there."""
 
 
 class Side(NamedTuple):
-    """One of two runs: its name on the page, its trace, and its model. `stop` says why it lacks the next step."""
+    """One of two compared runs: its display name, trace and model. `stop` says why it ends early."""
 
     name: str
     trace: Trace
@@ -39,10 +40,10 @@ class Side(NamedTuple):
 
 
 def shown(trace: Trace, called: str = "", model: GivenModel = None, ahead: int = AHEAD, size: int = SIZE) -> Document:
-    """`document_of`, with a second run where the trace has an obvious one.
+    """Return the document of a trace, with a second run beside it if there is an obvious one.
 
-    A trace of `precede compare` shows its two algorithms. A run under an unusual reading, or without a step, offers
-    the same schedule under the usual algorithm.
+    A trace of `precede compare` shows both algorithms. A run with a non-default reading or a removed step offers the
+    same schedule under the unchanged algorithm.
     """
     if sides := _split(trace):
         last = len(trace.steps), "Here precede compare found that their control information differs."
@@ -65,7 +66,7 @@ def shown(trace: Trace, called: str = "", model: GivenModel = None, ahead: int =
 
 
 def compared(joint: Trace, models: tuple[LoadedModel, LoadedModel], explanation: str) -> Document:
-    """The run that `precede compare` found, under each of its two models; `explanation` is about its last step."""
+    """Return the document of a `precede compare` run under both models. `explanation` is for its last step."""
     if any(step.alternative for step in joint.steps):
         return shown(joint)  # the number of a joint alternative does not say which one each model took
     a, b = (rerun(joint, model) for model in models)
@@ -75,13 +76,13 @@ def compared(joint: Trace, models: tuple[LoadedModel, LoadedModel], explanation:
 
 
 def name_of(trace: Trace) -> str:
-    """The model of a trace with its unusual readings and its whole-number parameters: "rst RST-1b"."""
+    """Return the model's name with its non-default readings and integer parameters, as in "rst RST-1b"."""
     settings = [f"{name}={value}" for name, value in trace.settings.items() if isinstance(value, int)]
     return " ".join([trace.model, *(one.id for one in chosen_readings(trace)), *settings])
 
 
 def rerun(trace: Trace, model: LoadedModel, name: str = "") -> Side:
-    """The schedule of a trace under `model`, as far as that allows it. Raises PrecedeError where the model fails."""
+    """Run the trace's schedule under `model` as far as possible. Raises PrecedeError if the model fails."""
     calls = ModelCalls(model, trace.bounds)
     run, stop = Run(calls, trace.bounds), ""
     schedule: Schedule = ()
@@ -96,7 +97,7 @@ def rerun(trace: Trace, model: LoadedModel, name: str = "") -> Side:
 
 
 def side_by_side(a: Side, b: Side, ahead: int = AHEAD, size: int = SIZE, found: Difference | None = None) -> Document:
-    """The document of the longer run, with the other one under `beside`. `found` is a difference known already."""
+    """Return the longer run's document, with the other under `beside`. `found` is a known difference."""
     if a.name == b.name:
         a, b = a._replace(name=f"{a.name} (A)"), b._replace(name=f"{b.name} (B)")
     if len(a.trace.steps) < len(b.trace.steps):
@@ -168,9 +169,9 @@ def _in_sizes(a: Side, b: Side) -> Iterator[Difference]:
 
 
 def _split(trace: Trace) -> tuple[Side, Side] | None:
-    """The two runs in a trace of `precede compare`, the longer one first; None for any other trace.
+    """Return the two runs in a trace of `precede compare`, the longer first, or None for any other trace.
 
-    Where only one algorithm takes the last step, the trace does not hold its state after that step.
+    If only one algorithm takes the last step, the trace lacks its state after that step.
     """
     if trace.source != COMPARED or trace.violation is not None:
         return None

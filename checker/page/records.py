@@ -1,7 +1,7 @@
-"""Steps and waits in the form that the page reads (app/run.js), the same for the recorded run and for its branches.
+"""Encode steps and waits as the compact JSON records that the viewer (app/run.js) reads.
 
-A record does not depend on the steps that led to it, so all runs share it. Each is stored once in a `Pool`, and other
-records refer to it by its index.
+A record does not depend on earlier steps, so the recorded run and its branches share it. A `Pool` stores each record
+once, and other records refer to it by index.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from .statements import statement_texts
 from .watching import Ran, WatchedCalls
 
 MOST_EXAMINED = 3000
-"""For so many distinct waits the model is asked which values hold the packet back."""
+"""The maximum number of distinct waits for which the blocking values are searched."""
 
 
 class Pool:
-    """JSON values, each stored once. `size` is the bytes that they take in the page."""
+    """A table of distinct JSON values. `size` is their total size in the page, in bytes."""
 
     def __init__(self) -> None:
         self.all: list[Any] = []
@@ -38,7 +38,7 @@ class Pool:
         self._indices: dict[str, int] = {}
 
     def index(self, value: Any) -> int:
-        """The index of a value, which is added if it is new."""
+        """Return the index of a value, adding it if it is new."""
         key = json.dumps(value, separators=(",", ":"))
         if key not in self._indices:
             self._indices[key] = len(self.all)
@@ -47,14 +47,14 @@ class Pool:
         return self._indices[key]
 
     def packet(self, packet: TracePacket) -> int:
-        """A packet without its number: [message, sender, to, control, units, bytes]."""
+        """Store a packet as [message, sender, to, control, units, bytes] and return its index."""
         control = self.index(packet.control)
         return self.index([_name(packet.message), packet.sender, packet.to, control, packet.units, packet.bytes])
 
     def move(self, step: TraceStep, taken: int | None, ran: Sequence[int] = (), after: list[str] | None = None) -> int:
-        """A step: [action, the packet taken, packets transmitted, [process, new state] of each, statements that ran].
+        """Store a step as [action, packet received, packets sent, [process, new state] pairs, statements].
 
-        `after` names the messages that a send depends on, where the order is semantic.
+        Return its index. Under semantic order, `after` names the messages that a send depends on.
         """
         action = {
             "label": step.label,
@@ -73,16 +73,16 @@ class Pool:
         return self.index([given, taken, [self.packet(p) for p in step.packets], states, self.index(list(ran))])
 
     def wait(self, packet: int, ran: Sequence[int] = (), blocked_by: Sequence[Any] = ()) -> int:
-        """A packet that waits: [packet, the statements at which it waits, its blockers]."""
+        """Store a wait as [packet, statements at which it waits, blockers] and return its index."""
         return self.index([packet, self.index(list(ran)), self.index(list(blocked_by))])
 
     def pending(self, waits: Sequence[int], held: Sequence[tuple[MessageId, int]]) -> int:
-        """What is held back in a state: [waits, [message, process] of what a process keeps undelivered]."""
+        """Store a state's [waits, buffered [message, process] pairs] and return the index."""
         return self.index([list(waits), [[name(message), at] for message, at in held]])
 
 
 def violation_record(property: str, found: Violation | Witness) -> dict[str, Any]:
-    """What is violated, why, at which process, and by which messages."""
+    """Return a violation as a JSON object: property, explanation, process and messages."""
     return {
         "property": property,
         "explanation": clarify_quiescence(found.explanation),
@@ -93,7 +93,7 @@ def violation_record(property: str, found: Violation | Witness) -> dict[str, Any
 
 
 class Recorder:
-    """Makes the records of the steps that a model takes, with the statements that ran and the reasons for waits."""
+    """Builds the records of a model's steps, with the statements that ran and the reasons for waits."""
 
     def __init__(self, calls: WatchedCalls, pool: Pool, classes: frozenset[str] = frozenset()) -> None:
         self.calls, self.pool, self.classes = calls, pool, classes
@@ -103,7 +103,7 @@ class Recorder:
         self._moves: dict[object, int] = {}
 
     def move(self, taken: StepTaken, before: Mapping[int, Local]) -> int:
-        """The record of a step; `before` has the processes as they were before it."""
+        """Return the index of a step's record. `before` holds the local states before the step."""
         packet = self._packet(taken.taken) if taken.taken else None
         key = taken.event, packet, taken.deliveries, tuple(before[p].key for p, _ in taken.states)
         if key not in self._moves:
@@ -117,7 +117,7 @@ class Recorder:
         return self._moves[key]
 
     def pending(self, run: Run) -> int:
-        """The record of what is held back in the state that `run` has reached."""
+        """Return the index of the record of the waiting and buffered messages in the run's state."""
         waits = [self._wait(run.locals[t.packet.to].state, t) for t in run.waiting_packets()]
         return self.pool.pending(waits, run.held())
 
@@ -133,7 +133,7 @@ class Recorder:
         return self._waits[key]
 
     def _statements(self, ran: Sequence[Ran]) -> list[int]:
-        """Each as [label, whether it changed its variable, its lines of Python]."""
+        """Store each statement as [label, whether it changed its variable, its Python lines]."""
         texts = self._texts
         return [
             self.pool.index([one.label, one.changed, list(dict.fromkeys(texts[n] for n in one.lines if n in texts))])
@@ -141,7 +141,7 @@ class Recorder:
         ]
 
     def _exchanges(self, taken: StepTaken, before: Mapping[int, Local]) -> list[int]:
-        """The lines that a program read and answered in a step, in the form of statements."""
+        """Store the lines that an external program read and wrote in a step, in the form of statements."""
         assert self.calls.program is not None
         states = [before[p].state for p, _ in taken.states], [state for _, state in taken.states]
         new = [one for one in recording_of(self.calls.program, states).exchanges if one.step]

@@ -1,4 +1,5 @@
-"""What the labelled statements of a model say: in the pseudo-code of models/README.md, and in Python."""
+"""Look up the text of a model's labelled statements (such as d1), in Python and in the pseudo-code of
+models/README.md."""
 
 from __future__ import annotations
 
@@ -18,7 +19,7 @@ _STATEMENT = re.compile(r"^  ([A-Za-z]+\(?\d+[a-z]?\)?) +(.*(?:\n {5,}.*)*)", re
 
 
 def statement_texts(model: Model) -> dict[int, str]:
-    """The first line of every labelled statement, by its line in the source; empty where there is no source."""
+    """Return the first line of each labelled statement by line number, or {} if there is no source."""
     file = getattr(sys.modules.get(type(model).__module__), "__file__", None)
     try:
         source = Path(file).read_text(encoding="utf-8-sig") if file else ""
@@ -30,7 +31,7 @@ def statement_texts(model: Model) -> dict[int, str]:
 
 
 def pseudo_code(model: str) -> tuple[str, dict[str, str]]:
-    """The pseudo-code of a built-in model by label, and whose it is: a variant has that of the model it builds on."""
+    """Return (owner, pseudo-code by label) for a built-in model. A variant uses its base model's."""
     names = {cls: name for name, cls in CATALOG.items()}
     for cls in CATALOG.get(model, Model).__mro__:
         if names.get(cls) in _manual():

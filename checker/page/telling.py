@@ -1,4 +1,7 @@
-"""What a property says and how the paper was read, in words. The page tells the steps itself (app/sentences.js)."""
+"""Plain-language descriptions for the viewer: what a property means, and which readings of the paper a trace uses.
+
+A reading is an interpretation of an ambiguous step. The viewer itself describes the steps (app/sentences.js).
+"""
 
 from __future__ import annotations
 
@@ -22,16 +25,16 @@ MEANINGS = {
     "Minimality": "Control information asserts exactly what is required: sent, not known to be delivered, and with no "
     "later message that stands for it.",
 }
-"""What the built-in properties say, in a sentence."""
+"""A one-sentence description of each built-in property."""
 SEMANTIC = (
     "When a message is delivered at a process, every message to that process whose send it depends on has been "
     "delivered there."
 )
-"""What CausalOrder says where only messages that depend on each other are ordered."""
+"""The description of CausalOrder for models that order only messages that depend on each other."""
 
 
 def meaning_of(property: str, model: str) -> str:
-    """What a property says of a model: a built-in one, or a claim of a paper; empty for a user's own."""
+    """Describe a built-in property or a paper's claim for a model. Return "" for a user's property."""
     from ..claims import CLAIMS
 
     known = CATALOG.get(model.partition("@")[0])
@@ -44,7 +47,7 @@ def meaning_of(property: str, model: str) -> str:
 
 @dataclass(frozen=True)
 class ChosenReading:
-    """A reading of the paper that is not the usual one: its id and letter, the question, and the answer taken."""
+    """A non-default reading: its id with letter, the question that the paper leaves open, and the answer."""
 
     id: str
     question: str
@@ -52,7 +55,7 @@ class ChosenReading:
 
 
 def chosen_readings(trace: Trace) -> list[ChosenReading]:
-    """The readings of a trace that differ from the defaults of its model; empty for a model of the user's own."""
+    """Return the trace's readings that differ from its model's defaults, or [] for a user's model."""
     model = CATALOG.get(trace.model.partition("@")[0])
     if model is None:
         return []
@@ -64,7 +67,7 @@ def chosen_readings(trace: Trace) -> list[ChosenReading]:
 
 
 def with_names(trace: Trace, text: str) -> str:
-    """A sentence of the checker, with the trace's names for processes and messages."""
+    """Replace process and message numbers in a sentence by the trace's names for them."""
     named = {str(p): own for p, own in enumerate(trace.names.processes, 1)}
 
     def renamed(found: re.Match[str]) -> str:

@@ -1,4 +1,4 @@
-"""A small diagram of a run for the gallery: lines, arrows and names only, at a size that can be read."""
+"""Render a small SVG diagram of a run for the gallery, with only lines, arrows and names."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ INKS = {"plain": "plain", "signal": "signal", "earlier": "0", "offender": "1"}
 
 
 def thumbnail(trace: Trace) -> str:
-    """An SVG element, styled by app/gallery.css. Of a long run it shows the last steps."""
+    """Return a small SVG diagram of a run's last steps, styled by app/gallery.css."""
     picture = _Picture(trace)
     parts = [
         f'<text x="4" y="{y + 4}" class="process">{p}</text><path d="M{LEFT - 6} {y}H{WIDTH}" class="line"/>'

@@ -1,4 +1,4 @@
-"""Model calls that are made once, and remember which labelled statements each of them ran."""
+"""Cached model calls that record which labelled statements (such as d1) each call executed, for the viewer."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from ..identity import freeze
 from ..loading.labels import Statement
 
 Call = tuple[object, ...]
-"""A method of the model and the canonical forms of its arguments."""
+"""A cache key: the model's method and the canonical forms of its arguments."""
 
 
 class Ran(NamedTuple):
-    """A label whose statements ran, those at `lines` of the source. `changed`: whether one changed the variable that it
-    rewrites, None where it rewrites none; `waited`: whether one ended the call with the paper's wait."""
+    """A label whose statements at `lines` ran. `changed`: whether one changed its variable (None if it assigns none).
+    `waited`: whether one ended the call with the paper's wait."""
 
     label: str
     changed: bool | None
@@ -27,15 +27,15 @@ class Ran(NamedTuple):
 
 
 class RememberedCalls(ModelCalls):
-    """Calls whose answers are kept: a model is pure, so that the same call is not made twice."""
+    """Model calls with memoised results, which is safe because models are pure."""
 
     def __init__(self, *arguments: Any) -> None:
-        """The same as `ModelCalls`."""
+        """Take the arguments of `ModelCalls`."""
         super().__init__(*arguments)
         self._answers: dict[Call, Any] = {}
 
     def _call(self, method: str, checked: Callable[..., Any], *arguments: Any) -> Any:
-        if self.program:  # it keeps its answers itself
+        if self.program:  # an external program has its own cache
             return super()._call(method, checked, *arguments)
         key = method, *map(freeze, arguments)
         if key not in self._answers:
@@ -44,35 +44,35 @@ class RememberedCalls(ModelCalls):
         return self._answers[key]
 
     def _keep(self, key: Call) -> None:
-        """Keep more of a call that was just made."""
+        """Hook for subclasses to cache more about the call just made."""
 
 
 class WatchedCalls(RememberedCalls):
-    """Calls of one model that can be asked which statements one of them ran; of one that was not made, none."""
+    """Cached calls that also report the statements executed. A call that was never made reports none."""
 
     def __init__(self, *arguments: Any) -> None:
-        """The same as `ModelCalls`."""
+        """Take the arguments of `ModelCalls`."""
         super().__init__(*arguments)
         self._left_by: dict[Call, bytes] = {}
         self._by_marks: dict[bytes, tuple[Ran, ...]] = {}
 
     def ran_in_send(self, state: State, message: Message) -> tuple[Ran, ...]:
-        """The statements of the call in which this message was sent in this state."""
+        """Return the statements that ran when this message was sent in this state."""
         return self._ran("send", state, message)
 
     def ran_in_receive(self, state: State, packet: Packet | Signal) -> tuple[Ran, ...]:
-        """The statements of the call in which this packet was offered in this state."""
+        """Return the statements that ran when this packet was offered in this state."""
         return self._ran("receive" if isinstance(packet, Packet) else "signal", state, packet)
 
     def ran_in_internal(self, state: State) -> tuple[Ran, ...]:
-        """The statements of the call that gives the steps that a process may take by itself in this state."""
+        """Return the statements that ran when the internal steps of this state were computed."""
         return self._ran("internal", state)
 
     def _keep(self, key: Call) -> None:
         self._left_by[key] = bytes(self._marks)
 
     def _ran(self, method: str, *arguments: Any) -> tuple[Ran, ...]:
-        """The statements that a call ran, by label, in the paper's order."""
+        """Return the statements that a call ran, grouped by label, in the paper's order."""
         marks = self._left_by.get((method, *map(freeze, arguments)), b"")
         if marks not in self._by_marks:
             self._by_marks[marks] = self._marked(marks)
@@ -94,13 +94,13 @@ class WatchedCalls(RememberedCalls):
 
 
 def _order(label: str, labels: list[str]) -> tuple[int, int, int]:
-    """The paper's order: the procedures as the source has them, in each the numbers, and of one number the parts."""
+    """Return a label's sort key: procedure in source order, then step number, then part in source order."""
     procedure, number = _parts(label)
     procedures = [_parts(other)[0] for other in labels]
     return procedures.index(procedure), number, labels.index(label)
 
 
 def _parts(label: str) -> tuple[str, int]:
-    """The letters and the number at the beginning of a label: ("RCV", 4) of "RCV(4) loop 1"."""
+    """Return the leading letters and number of a label: ("RCV", 4) for "RCV(4) loop 1"."""
     found = re.match(r"([A-Za-z]+)\(?(\d+)", label)
     return (found[1], int(found[2])) if found else (label, 0)

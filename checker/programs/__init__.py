@@ -1,4 +1,4 @@
-"""A program in any language, checked as it is: precede talks to it in lines of JSON (README.md in this folder)."""
+"""Model-checks an external program in any language, by exchanging lines of JSON with it (see README.md here)."""
 
 from .failures import ProgramError
 from .model import Program

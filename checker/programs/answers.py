@@ -1,4 +1,7 @@
-"""All that a program has answered. Each input is put to each state once; later requests are answered from memory."""
+"""Caches the replies of an external program, so that each input is sent to each of its states only once.
+
+A state (`Node`) is a sequence of inputs. With --merge-states, nodes that report the same "state" count as one.
+"""
 
 from __future__ import annotations
 
@@ -16,21 +19,21 @@ from .protocol import TIMER, Breach, Reply, init_line, parse_reply, receive_line
 from .steps import never_got, note_multicasts, step_to
 
 LATER = 1.05
-"""Seconds between the first answers and asking for them again, so that a clock of whole seconds has moved on."""
+"""The delay before the first requests are repeated, so that a clock with whole seconds has moved on."""
 ASKED_AGAIN = 100
-"""So many of the first requests are repeated at the end, and about as many of the later ones."""
+"""This many of the first requests are repeated at the end, and about as many of the later ones."""
 MOST_IDLE = 150
-"""A process that gets so many inputs in a row, plus n^2, without a send or a delivery is taken to go on for ever."""
+"""After this many inputs in a row, plus n^2, without a send or a delivery, a process is assumed to loop for ever."""
 
 
 class Answers:
-    """The tree of a program's states, which grows as steps are asked for. All methods may raise ProgramError."""
+    """The tree of a program's states, which grows as steps are requested. All methods may raise ProgramError."""
 
     def __init__(self, command: str, start: Callable[[], Child], merge_states: bool) -> None:
         self.command = command
         self.pool = Pool(command, start)
         self.steps: dict[tuple[int, Input], Step] = {}
-        """By the id() of a node, since merging nodes with different inputs are equal, and by the next input."""
+        """The cached steps, by (id(node), input). By id, because merged nodes with different inputs are equal."""
         self.sets_timers = False
         self._kind = MergingNode if merge_states else Node
         self._roots: dict[tuple[int, int], Node] = {}
@@ -40,15 +43,15 @@ class Answers:
         self._first_answered = 0.0
 
     def close(self) -> None:
-        """End the running copies of the program; its answers are kept."""
+        """Terminate the running instances of the program; keep the cached replies."""
         self.pool.close()
 
     def forget(self) -> None:
-        """Drop all answers, so that the next run begins with `init` again."""
+        """Drop all cached replies, so that the next run begins with `init` again."""
         self.steps, self._roots, self._replies, self._twins, self._lines = {}, {}, {}, {}, {None: TIMER}
 
     def root(self, me: int, processes: int) -> Node:
-        """The state after `init`."""
+        """Return the state of process `me` after `init`."""
 
         def take(request: Request, line: bytes) -> None:
             reply = self._parsed(line)
@@ -62,7 +65,7 @@ class Answers:
         return self._roots[me, processes]
 
     def step(self, node: Node, event: Input) -> Step:
-        """The step with which the program answers `event` in the state `node`."""
+        """Return the step that the program takes on the input `event` in the state `node`."""
         step = self.steps.get((id(node), event))
         if step is None:
             self._ask([self._request(node, event)], self._take)
@@ -70,9 +73,9 @@ class Answers:
         return step
 
     def ask_ahead(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
-        """Ask for many steps in one batch, so that `step` finds them in memory.
+        """Request many steps in one batch, so that `step` finds them in the cache.
 
-        Where states are merged, one other node with the same `state` gets each input too, and must answer alike.
+        If states are merged, one other node with the same `state` gets each input too, and must give the same reply.
         """
         pairs = [(n, self._twins[n], e) for n, e in wanted if self._twins.get(n, n) is not n] if self._twins else []
         asked = {(id(node), event): node for node, event in (*wanted, *(pair[1:] for pair in pairs))}
@@ -86,7 +89,7 @@ class Answers:
                 self._require_alike(node, twin, event)
 
     def ask_again(self, important: Iterable[Node] = ()) -> None:
-        """Have a fresh copy of the program repeat, at a later time, the `important` states and a sample of all."""
+        """Have a fresh instance of the program repeat, after a delay, the `important` states and a sample of all."""
         steps = list(self.steps.values())
         sample = [*steps[:ASKED_AGAIN], *steps[ASKED_AGAIN :: 1 + len(steps) // ASKED_AGAIN]]
         nodes = [*important, *(node_of(step) for step in reversed(sample))]
@@ -116,7 +119,7 @@ class Answers:
 
     @property
     def has_own_packets(self) -> bool:
-        """Whether the program has transmitted in answer to anything but a send."""
+        """Whether the program has transmitted in response to an input other than a send."""
         return any(step.packets and not isinstance(event, Message) for (_, event), step in self.steps.items())
 
     def _ask(self, requests: Sequence[Request], take: Take) -> None:
@@ -163,7 +166,7 @@ class Answers:
 
 
 class LiveAnswers(Answers):
-    """For a single run: each process has its own copy of the program. Nothing is repeated, so it may throw dice."""
+    """Replies for a single run, with one instance per process. No input is repeated, so the program may be random."""
 
     def __init__(self, command: str, start: Callable[[], Child]) -> None:
         super().__init__(command, start, merge_states=False)
@@ -171,12 +174,12 @@ class LiveAnswers(Answers):
         self._children: dict[int, Child] = {}
 
     def close(self) -> None:
-        """End the copies of the program."""
+        """Terminate the instances of the program."""
         while self._children:
             self._children.popitem()[1].close()
 
     def _note_multicasts(self, node: Node) -> None:
-        """A simulation knows the destinations of all messages, and these sets would grow with the run."""
+        """Do nothing: a simulation knows the destinations of all messages, and these sets would grow with the run."""
 
     def _ask(self, requests: Sequence[Request], take: Take) -> None:
         for request in requests:
@@ -192,7 +195,7 @@ class LiveAnswers(Answers):
 
 
 def _is_endless(node: Node | None) -> bool:
-    """Whether many inputs in a row have led to `node` without a send or the delivery of a new message."""
+    """Return whether a long sequence of inputs without a send or a new delivery, but with packets, led to `node`."""
     if node is None or len(path := node.path()) <= (most := MOST_IDLE + node.processes**2):
         return False
     old = {message for earlier in path[:-most] for message in earlier.reply.delivered}
@@ -201,6 +204,6 @@ def _is_endless(node: Node | None) -> bool:
 
 
 def node_of(step: Step) -> Node:
-    """The state to which a program's step leads."""
+    """Return the state to which a program's step leads."""
     assert isinstance(step.state, Node)
     return step.state

@@ -1,4 +1,4 @@
-"""One running copy of a program, whose pipes never block precede."""
+"""Runs one instance of an external program as a subprocess, with non-blocking pipes and a timeout for replies."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ from ..errors import SpecificationError
 from .protocol import Breach, quoted, require_short
 
 KEPT_LOG = 8192
-"""How many bytes of the end of standard error are kept."""
+"""The number of bytes kept from the end of standard error."""
 READ = 1 << 16
 SLOW_START = 5
-"""How often the wait for the first answer is renewed while the program computes: it may be compiling itself."""
+"""How often the timeout for the first reply is renewed while the program is busy, perhaps compiling itself."""
 
 
 class Ended(Breach):
-    """The program ended, or closed its output, before it had answered."""
+    """The program exited, or closed its output, before it had replied."""
 
 
 class Silent(Breach):
-    """The program gave no answer in time."""
+    """The program did not reply in time."""
 
 
 class Child:
-    """A process of the operating system. `lines` are its answers that nobody has taken yet.
+    """A running instance of the program. `lines` are its output lines that have not been consumed yet.
 
-    It is killed, with all that it started, by `close`, when this object is dropped, or when Python ends.
+    It is killed, with its descendants, by `close`, when this object is garbage-collected, or when Python exits.
     """
 
     def __init__(self, words: Sequence[str], answer_limit: float) -> None:
@@ -61,7 +61,7 @@ class Child:
 
     @property
     def writable(self) -> list[int]:
-        """The input pipe, while something waits to be written to it."""
+        """The descriptor of the input pipe if data is queued for it, as a list for polling."""
         return [self._input] if self._unwritten else []
 
     def write(self, data: bytes) -> None:
@@ -86,7 +86,7 @@ class Child:
         return len(self.lines) > count
 
     def require_alive(self) -> None:
-        """Call this when an answer is due and `read` found none. Raises Breach if none can be expected any more."""
+        """Raise `ProtocolViolation` if no reply can be expected any more. Call this when `read` misses a due reply."""
         require_short(self._partial)
         now = time.monotonic()
         self._silent_since = self._silent_since or now
@@ -102,7 +102,7 @@ class Child:
             raise Silent(f"gave no answer in {self._limit:g} s", advice)
 
     def ask(self, line: bytes) -> bytes:
-        """Write one input and wait for its answer. Raises Breach."""
+        """Write one input line and wait for the reply. Raises `ProtocolViolation`."""
         self.write(line + b"\n")
         while not self.lines:
             portable.wait_for_pipes(self.readable, self.writable, 0.05)
@@ -112,7 +112,7 @@ class Child:
         return self.lines.pop(0)
 
     def _is_computing(self) -> bool:
-        """Whether the program, or a process that it started, uses the processor during a fifth of a second."""
+        """Return whether the program, or a process that it started, uses the processor during a fifth of a second."""
         import psutil
 
         try:

@@ -1,4 +1,4 @@
-"""A program's failure as one line, with a file of inputs that shows it without precede."""
+"""Reports a program's failure in one line, and writes a file of inputs that reproduces it without precede."""
 
 from __future__ import annotations
 
@@ -16,33 +16,33 @@ from .protocol import LOGS, Breach, NoAnswer, parse_reply, quoted, same_json
 CHANCE = "an answer must not depend on random numbers, the time, threads or the order of a hash table"
 LEFTOVERS = "init must reset everything"
 SETTLING = 0.03
-"""Seconds to wait for a second line after an answer, when the cause of a failure is sought."""
+"""During diagnosis, the time to wait for an unexpected second line after a reply."""
 MOST_SETTLED = 20
 
 
 class ProgramError(PrecedeError):
-    """A program hung, ended or broke the protocol. `inputs` is the file that shows it, if one was written."""
+    """A program hung, exited or broke the protocol. `inputs` is the file that reproduces it, if one was written."""
 
     exit_code = ModelError.exit_code
     inputs: Path | None = None
 
 
 class Different(Breach):
-    """The program gave two answers to the same inputs."""
+    """The program gave two different replies to the same inputs."""
 
     def __init__(self, first: bytes, then: bytes) -> None:
         super().__init__(f"answered differently to the same inputs ({contrasted(first, then)})", CHANCE)
 
 
 def contrasted(first: bytes, then: bytes) -> str:
-    """Two answers; long ones from shortly before their first difference."""
+    """Format two replies for an error message; long ones start shortly before their first difference."""
     common = next((i for i, (a, b) in enumerate(zip(first, then, strict=False)) if a != b), 0)
     one, other = (quoted(b"..." + line[common - 30 :] if common > 60 else line, 90) for line in (first, then))
     return f"first {one}, then {other}"
 
 
 def surplus(line: bytes) -> Breach:
-    """What is wrong with a line that no input asked for."""
+    """Return the protocol violation for an output line that answers no input."""
     try:
         parse_reply(line)
     except Breach as breach:
@@ -51,7 +51,7 @@ def surplus(line: bytes) -> Breach:
 
 
 def reported(command: str, breach: Breach, request: Request, lines: Iterable[bytes] | None = None) -> ProgramError:
-    """The error for a breach in the answer to `request`. Writes its inputs, or `lines`, to a temporary file."""
+    """Build the error for a violation in the reply to `request`. Writes its inputs, or `lines`, to a temporary file."""
     text = f"the program {breach.did} after: {request.in_words()}; {breach.advice}"
     if isinstance(breach, NoAnswer):
         text = f"the program {breach.did}; {breach.advice} (after: {request.in_words()})"
@@ -68,9 +68,9 @@ def reported(command: str, breach: Breach, request: Request, lines: Iterable[byt
 def diagnosed(
     command: str, start: Callable[[], Child], breach: Breach, request: Request, earlier: Sequence[Request]
 ) -> ProgramError:
-    """As `reported`, after trying the inputs on fresh copies of the program, which `start` gives.
+    """Like `build_program_error`, but first try to reproduce the failure on fresh instances made by `start`.
 
-    If fresh copies do not fail, the cause may lie in the `earlier` requests to the same copy, and the file has those.
+    If those do not fail, the cause may lie in the `earlier` requests to the same instance, so the file includes them.
     """
     if not isinstance(breach, Different | Ended | NoAnswer) or (isinstance(breach, Ended) and not earlier):
         return reported(command, breach, request)

@@ -1,4 +1,4 @@
-"""A program as a model, so that every search can explore it."""
+"""Adapts an external program to the `Model` interface, so that every search can explore it."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from .child import Child
 from .nodes import Input, Node
 
 NAME = "program"
-"""What results and traces call the model when it is a program."""
+"""The model name that results and traces use for a program."""
 ANSWER_LIMIT = 5.0
 TIMERS = 1
 MOST_TIMERS = 1000
@@ -27,11 +27,11 @@ MOST_TIMERS = 1000
 
 @dataclass(frozen=True, eq=False)
 class Program(Model):
-    """The program that `command` starts. It takes every packet that arrives, and keeps early ones itself.
+    """The external program that `command` starts. It accepts every packet on arrival, and buffers early ones itself.
 
     `merge_states`: count states as one when the program reports the same `state` in them. `timers`: how often a timer
-    may fire until its process sends or delivers a new message. `answer_limit`: seconds to wait for one answer.
-    The steps raise ProgramError. Use it in a `with` block to end its processes at once afterwards.
+    may fire until its process sends or delivers a new message. `answer_limit`: seconds to wait for one reply. The steps
+    raise ProgramError. Use it in a `with` block to terminate its processes promptly.
     """
 
     direct = False
@@ -61,7 +61,7 @@ class Program(Model):
 
     @cached_property
     def answers(self) -> Answers:
-        """What the program has answered so far."""
+        """The cache of the program's replies."""
         return Answers(self.command, partial(Child, self.words, self.answer_limit), self.merge_states)
 
     @cached_property
@@ -82,39 +82,39 @@ class Program(Model):
         self.answers.close()
 
     def start(self, me: int, processes: int) -> Node:
-        """The input `init`."""
+        """Send the input `init`, and return the initial state."""
         return self.answers.root(me, processes)
 
     def send(self, state: Node, message: Message) -> tuple[Step, ...]:
-        """The input `send`."""
+        """Send the input `send`, and return the program's step."""
         return (self.answers.step(state, message),)
 
     def receive(self, state: Node, packet: Packet) -> tuple[Step, ...]:
-        """The input `receive`."""
+        """Send the input `receive`, and return the program's step."""
         return (self.answers.step(state, packet),)
 
     def signal(self, state: Node, signal: Signal) -> tuple[Step, ...]:
-        """The input `receive`, for a packet without a message."""
+        """Send the input `receive` for a packet without a message, and return the program's step."""
         return (self.answers.step(state, signal),)
 
     def internal(self, state: Node) -> tuple[Step, ...]:
-        """The input `timer`, if the timer may fire."""
+        """Send the input `timer` if the timer may fire, and return the program's step."""
         return (self.answers.step(state, None),) if self.may_fire(state) else ()
 
     def ask_ahead(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
-        """Have the program answer these inputs in these states in one batch, which is much faster than one by one."""
+        """Prefetch the replies to these (state, input) pairs in one batch, which is much faster than one by one."""
         self.answers.ask_ahead([pair for pair in wanted if pair[1] is not None or self.may_fire(pair[0])], interrupted)
 
     def may_fire(self, state: Node) -> bool:
-        """Whether the timer is set, and the bound `timers` lets it fire."""
+        """Return whether the timer is set, and the bound `timers` lets it fire."""
         return state.timer and state.fired < self.timers
 
     def control_bytes(self, packet: Packet) -> int:
-        """The length of the body as JSON without spaces."""
+        """Return the length of the packet's body as compact JSON."""
         return len(packet.control.text)
 
     def signal_bytes(self, signal: Signal) -> int:
-        """The length of the body as JSON without spaces."""
+        """Return the length of the signal's body as compact JSON."""
         return len(signal.control.text)
 
 
@@ -123,7 +123,7 @@ class LiveProgram(Program):
 
     @cached_property
     def answers(self) -> Answers:
-        """What the program has answered so far."""
+        """The program's replies, from one running instance for each process."""
         return LiveAnswers(self.command, partial(Child, self.words, self.answer_limit))
 
 
@@ -133,7 +133,7 @@ def program_of(
     timers: int | None = None,
     answer_limit: float | None = None,
 ) -> Program | None:
-    """The program that the user's options describe; None without a command. Raises UsageError."""
+    """Build the `Program` that the user's options describe; None without a command. Raises UsageError."""
     if program is None:
         given = {"--merge-states": merge_states or None, "--timers": timers, "--answer-limit": answer_limit}
         for option, value in given.items():

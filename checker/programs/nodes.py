@@ -1,6 +1,6 @@
-"""The state of a process that is a program: the inputs that it was given, with its answers.
+"""Represents the state of an external program's process by the sequence of its inputs and replies.
 
-The states of a process form a tree. The root follows `init`, and each input leads to a child.
+These states form a tree of nodes. The root follows `init`, and each input leads to a child.
 """
 
 from __future__ import annotations
@@ -15,30 +15,30 @@ from ..identity import identified_by_equality
 from .protocol import Reply
 
 Input = Message | Packet | Signal | None
-"""What happens to a process: it sends a message, a packet arrives, or its timer fires (None)."""
+"""An input to a process: a message to send, an arriving packet or signal, or its timer firing (None)."""
 
 
 class Body(NamedTuple):
-    """The control information of a program's packet: its body as JSON text.
+    """The control information of a program's packet: its body as a JSON string.
 
-    `multicasts` are the messages that its sender had heard of, except those to all other processes. The program never
-    sees them. They tell precede the destinations of an earlier message that travels inside the body.
+    `multicasts` are the messages known to its sender, except broadcasts. The program never sees them. They tell precede
+    the destinations of an earlier message that is piggybacked inside the body.
     """
 
     text: str
     multicasts: frozenset[Message] = frozenset()
 
     def shown(self) -> Any:
-        """The body as Python values, with sorted keys."""
+        """Decode the body into Python values, with sorted keys."""
         return json.loads(self.text, object_hook=lambda fields: dict(sorted(fields.items())))
 
 
 @identified_by_equality
 class Node:
-    """A process after its last input, `event`, which was written as `line` and answered with `reply`.
+    """The state of a process after its last input, `event`, which was sent as `line` and answered with `reply`.
 
-    `timer`: whether its timer is set. `fired`: how often that has fired since the process sent or delivered a new
-    message. Nodes with different inputs are different states.
+    `timer`: whether its timer is set. `fired`: how often the timer has fired since the process sent or delivered a new
+    message. Nodes with different input sequences are different states.
     """
 
     __slots__ = ("_script", "event", "fired", "line", "me", "multicasts", "parent", "processes", "reply", "timer")
@@ -54,25 +54,25 @@ class Node:
         self._script: tuple[bytes, list[bytes]] | None = None
 
     def ancestors(self) -> Iterator[Node]:
-        """This node and those before it, back to `init`."""
+        """Yield this node and its ancestors, back to `init`."""
         node: Node | None = self
         while node is not None:
             yield node
             node = node.parent
 
     def path(self) -> list[Node]:
-        """The nodes from `init` to this one."""
+        """Return the nodes from `init` to this one."""
         return list(self.ancestors())[::-1]
 
     def script(self) -> tuple[bytes, list[bytes]]:
-        """The input that brings a program into this state, and the lines that it answered the first time."""
+        """Return the input bytes that drive a program into this state, and the lines that it first replied with."""
         if self._script is None:
             path = self.path()
             self._script = b"".join([node.line + b"\n" for node in path]), [node.reply.line for node in path]
         return self._script
 
     def shown(self) -> dict[str, Any]:
-        """The fields that traces show: what was sent, received and delivered, and the program's own `state`."""
+        """Return the fields for a trace: the messages sent, received and delivered, and the program's own `state`."""
         path = self.path()
         fields: dict[str, Any] = {
             "sent": [_name(node.event) for node in path if isinstance(node.event, Message)],
@@ -105,7 +105,7 @@ class MergingNode(Node):
 
 
 def in_words(event: Input) -> str:
-    """An input in a few words, such as "receive 2.1 from 2"."""
+    """Describe an input in a few words, such as "receive 2.1 from 2"."""
     if isinstance(event, Message):
         return f"send {_name(event)}"
     if event is None:
@@ -127,15 +127,15 @@ class Request(NamedTuple):
 
     @classmethod
     def leading_to(cls, node: Node) -> Request:
-        """The request whose answer made `node`."""
+        """Return the request whose reply created `node`."""
         return cls(node.me, node.parent, node.event, node.line)
 
     def lines(self) -> list[bytes]:
-        """All inputs from `init` on, this one included."""
+        """Return all input lines from `init` on, including this one."""
         return [*(node.line for node in (self.before.path() if self.before else ())), self.line]
 
     def in_words(self, most: int = 8) -> str:
-        """The same in words, such as "init as process 1, send 1.1"; of more than `most` inputs only the last."""
+        """Describe the last `limit` inputs up to this one, such as "init as process 1, send 1.1"."""
         events = [*(node.event for node in self.before.path()[1:]), self.event] if self.before else []
         skipped = [f"{len(events) - most} more inputs"] if len(events) > most else []
         return ", ".join([f"init as process {self.me}", *skipped, *map(in_words, events[-most:])])

@@ -1,7 +1,7 @@
-"""Copies of a program that answer many requests at once.
+"""A pool of running instances of an external program, which answers batches of requests.
 
-A program cannot be put back into an earlier state. So each request is written with all inputs before it, from `init`
-on, and the answers to those are compared with the first ones. Requests are written ahead, without waiting for answers.
+A program cannot be reset to an earlier state. So each request is sent with all inputs before it, from `init` on, and
+the replies to those are compared with the original ones. Requests are pipelined, without waiting for replies.
 """
 
 from __future__ import annotations
@@ -18,22 +18,22 @@ from .protocol import Breach, parse_reply, same_json
 
 MOST_CHILDREN = 8
 REQUESTS_PER_CHILD = 1000
-"""One more copy of the program is started for so many requests of one batch."""
+"""One more instance of the program is started for this many requests in a batch."""
 AHEAD = 400
-"""The most requests that wait for one copy's answers."""
+"""The maximum number of unanswered requests for each instance."""
 GATHERING = 0.001
-"""Seconds to let answers gather in the pipes; waking up for every line costs more than the program's own work."""
+"""The time to let replies accumulate in the pipes; waking up for every line costs more than the program's work."""
 REMEMBERED = 2000
-"""How many of its latest requests are kept for each copy, to reproduce a failure that depends on them."""
+"""The number of latest requests kept for each instance, to reproduce a failure that depends on them."""
 
 Take = Callable[[Request, bytes], object]
-"""Takes the answer to a request; may raise Breach."""
+"""A callback that receives a request and its reply line; it may raise `ProtocolViolation`."""
 
 _NO_SCRIPT: tuple[bytes, list[bytes]] = b"", []
 
 
 class _Lane:
-    """One copy of the program, with the requests that it has yet to answer and those that it has answered."""
+    """One instance of the program, with its pending and its answered requests."""
 
     def __init__(self, child: Child) -> None:
         self.child = child
@@ -42,7 +42,7 @@ class _Lane:
 
 
 class Pool:
-    """Starts copies of a program when they are needed. `repeated` counts the answers that were compared."""
+    """Starts instances of a program on demand. `repeated` counts the replies that were compared with earlier ones."""
 
     def __init__(self, command: str, start: Callable[[], Child]) -> None:
         self._command, self._start = command, start
@@ -50,12 +50,12 @@ class Pool:
         self.repeated = 0
 
     def close(self) -> None:
-        """End all copies. A later request starts a new one."""
+        """Terminate all instances. A later request starts a new one."""
         while self._lanes:
             self._lanes.pop().child.close()
 
     def ask(self, requests: Sequence[Request], take: Take, interrupted: Callable[[], bool] = lambda: False) -> None:
-        """Hand the answer to each request to `take`, in any order, until `interrupted`. Raises ProgramError."""
+        """Pass the reply to each request to `on_reply`, in any order, until `interrupted`. Raises ProgramError."""
         wanted = 1 + len(requests) // REQUESTS_PER_CHILD
         while requests and len(self._lanes) < wanted and len(self._lanes) < min(MOST_CHILDREN, portable.processors()):
             self._lanes.append(_Lane(self._start()))
@@ -74,7 +74,7 @@ class Pool:
                 for lane in busy:
                     self._read(lane, take)
         except BaseException:
-            self.close()  # answers that are still on their way would be taken for those of later requests
+            self.close()  # pending replies would be mistaken for replies to later requests
             raise
 
     def _write(self, lane: _Lane, requests: Sequence[Request]) -> None:
@@ -92,7 +92,7 @@ class Pool:
         portable.wait_for_pipes(readable, [pipe for lane in lanes for pipe in lane.child.writable], 0.05)
 
     def _read(self, lane: _Lane, take: Take) -> None:
-        """Take the answers that are complete."""
+        """Handle the complete replies of one instance, and check the repeated ones against the originals."""
         has_news = lane.child.read()
         lines, place = lane.child.lines, 0
         request = lane.open[0][0]
@@ -123,6 +123,6 @@ class Pool:
 
 
 def require_same(first: bytes, again: bytes) -> None:
-    """Raise Breach unless the line `again` is the same answer as the `first`."""
+    """Raise `ProtocolViolation` unless the line `again` is the same reply as `first`."""
     if first != again and not same_json(first, parse_reply(again).line):
         raise Different(first, again)

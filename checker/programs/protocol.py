@@ -1,4 +1,4 @@
-"""The lines that precede writes to a program, and the checks of the lines that it answers with."""
+"""The JSON-lines protocol of external programs: builds the input lines, and parses and validates the replies."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ TIMER = b'{"type":"timer"}'
 ANSWER_FIELDS = ("packets", "delivered", "state", "timer")
 PACKET_FIELDS = ("to", "body", "message", "ack")
 MOST_ITEMS = 500
-"""The most packets, and the most deliveries, in one answer."""
+"""The maximum number of packets, and of deliveries, in one reply."""
 LONGEST_LINE = 99_000
-"""The most bytes of one answer; a trace holds texts of 100,000."""
+"""The maximum length of a reply. It must fit into a trace, whose strings hold 100,000 characters."""
 LOGS = "logs belong on standard error"
 
 _NAME = re.compile(r"([1-9]\d{0,3})\.([1-9]\d{0,8})", re.ASCII)
@@ -25,7 +25,7 @@ _compact = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 
 
 class Breach(Exception):
-    """The program broke the protocol. `did` completes the sentence "the program ...", and `advice` says what to do."""
+    """The program broke the protocol. `what` completes the sentence "the program ...", and `advice` says what to do."""
 
     def __init__(self, did: str, advice: str = "") -> None:
         super().__init__(did)
@@ -33,11 +33,11 @@ class Breach(Exception):
 
 
 class NoAnswer(Breach):
-    """The program printed a line that is no answer. It may stem from an earlier input than the one that is due."""
+    """The program printed a line that is not a valid reply. An earlier input may have caused it."""
 
 
 class Outgoing(NamedTuple):
-    """A packet of an answer: its receiver, its body as JSON, the message that it names, whether it is marked `ack`."""
+    """A packet in a reply: its receiver, its body as JSON, the message that it names, and its `ack` flag."""
 
     to: int
     body: str
@@ -46,7 +46,7 @@ class Outgoing(NamedTuple):
 
 
 class Reply(NamedTuple):
-    """One checked answer. `state` is JSON text; it and `timer` are None where the answer leaves them out."""
+    """One validated reply. `state` is a JSON string; it and `timer` are None if the reply omits them."""
 
     line: bytes
     packets: tuple[Outgoing, ...]
@@ -56,36 +56,36 @@ class Reply(NamedTuple):
 
 
 def init_line(me: int, processes: int) -> bytes:
-    """The input that starts process `me` anew."""
+    """Build the input that resets the program to process `me`."""
     return b'{"type":"init","me":%d,"processes":%d}' % (me, processes)
 
 
 def send_line(message: Message) -> bytes:
-    """The input with which the application sends `message`."""
+    """Build the input with which the application sends `message`."""
     name = f"{message.sender}.{message.number}"
     return _compact({"type": "send", "message": name, "to": sorted(message.dests)}).encode()
 
 
 def receive_line(sender: int, body: str) -> bytes:
-    """The input with which a packet arrives; `body` is JSON text."""
+    """Build the input for an arriving packet; `body` is a JSON string."""
     return b'{"type":"receive","from":%d,"body":%s}' % (sender, body.encode())
 
 
 def quoted(line: bytes | str, most: int = 120) -> str:
-    """A line of the program for an error message: at most `most` characters, none of which drives a terminal."""
+    """Shorten a program's line to `max_length` characters for an error message, without control characters."""
     text = line.decode(errors="replace") if isinstance(line, bytes) else line
     text = text if len(text) <= most else text[: most - 3] + "..."
     return "".join(c if c.isprintable() else " " for c in text)
 
 
 def require_short(line: bytes | str) -> None:
-    """Raise Breach if a line, or a body that will be part of one, is too long."""
+    """Raise `ProtocolViolation` if a line, or a body that will be part of one, is too long."""
     if len(line) > LONGEST_LINE:
         raise Breach(f"printed more than {LONGEST_LINE:,} bytes in one line", "an answer must be shorter")
 
 
 def parse_reply(line: bytes) -> Reply:
-    """The answer in `line`. A field that is null counts as left out. Raises Breach."""
+    """Parse and validate a reply. A null field counts as omitted. Raises `ProtocolViolation`."""
     require_short(line)
     try:
         found = json.loads(line.decode("utf-8-sig"))
@@ -111,7 +111,7 @@ def parse_reply(line: bytes) -> Reply:
 
 
 def same_json(one: bytes, other: bytes) -> bool:
-    """Whether two valid answers differ at most in white space and in the order of their keys."""
+    """Return whether two valid replies differ at most in white space and in the order of their keys."""
     return one == other or json.dumps(json.loads(one), sort_keys=True) == json.dumps(json.loads(other), sort_keys=True)
 
 

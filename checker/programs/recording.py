@@ -1,4 +1,4 @@
-"""What a trace keeps of a program, and a stand-in that answers from it without running anything."""
+"""Records a program's inputs and replies for a trace, and replays them without running the program."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _UNRECORDED = b'{"state":"not recorded"}'
 
 
 class Exchange(NamedTuple):
-    """One input and its answer, both as lines of JSON, in the step with this number (0: before the first)."""
+    """One input and its reply, both as lines of JSON, in the step with this number (0: before the first)."""
 
     step: int
     process: int
@@ -38,7 +38,7 @@ class Recording(NamedTuple):
 
 
 def recording_of(program: Program, states: Iterable[Iterable[object]]) -> Recording:
-    """The recording of a run. `states` has the initial states, and then for each step the states that it made."""
+    """Build the recording of a run. `states` has the initial states, and then the new states of each step."""
     return Recording(program.command, program.merge_states, program.timers, tuple(_exchanges(states)))
 
 
@@ -54,26 +54,26 @@ def _exchanges(states: Iterable[Iterable[object]]) -> Iterator[Exchange]:
 
 @dataclass(frozen=True, eq=False)
 class RecordedProgram(Program):
-    """Takes the recorded run again, and tells which other steps are enabled on the way.
+    """A stub that replays the recorded run, and reports which other steps are enabled along it.
 
-    It does not know what those steps do, and gives them no effect. So nothing may be explored with it.
+    Those other steps have no effect, since their replies are unknown. So the stub must not be used for a search.
     """
 
     exchanges: tuple[Exchange, ...] = ()
 
     @classmethod
     def of(cls, recording: Recording) -> RecordedProgram:
-        """The stand-in for a recorded program."""
+        """Build the stub from a recording."""
         return cls(recording.command, recording.merge_states, recording.timers, exchanges=recording.exchanges)
 
     @cached_property
     def answers(self) -> Answers:
-        """The recorded answers."""
+        """The recorded replies."""
         return _RecordedAnswers(self)
 
     @cached_property
     def digest(self) -> str:
-        """Empty: files that a trace names are not read."""
+        """Empty, because files that a trace names are never read."""
         return ""
 
 
@@ -81,7 +81,7 @@ class _RecordedAnswers(Answers):
     def __init__(self, program: RecordedProgram) -> None:
         super().__init__(program.command, _never_started, program.merge_states)
         self._next: dict[tuple[int, bytes], tuple[int, bytes]] = {}
-        """From the number of an exchange (0: none) and the next input to that one's number and answer."""
+        """Maps (number of the previous exchange or 0, next input) to the number and the reply of the next exchange."""
         latest: dict[int, int] = {}
         for number, (_, process, input, answer) in enumerate(program.exchanges, 1):
             key = 0 if input.startswith(_INIT) else latest.get(process, 0), input.encode(errors="replace")

@@ -1,4 +1,4 @@
-"""A program's answer as a step of a model: which messages its packets carry, and which it delivers."""
+"""Converts a program's reply into a model `Step`, resolving the message ids that it transmits and delivers."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ NAME_IT = 'a packet that passes a message on, or sends it again or later, must n
 
 
 def step_to(node: Node) -> Step:
-    """The step that leads to the new `node`; also counts the node's timer. Raises Breach.
+    """Build the step that leads to the new `node`, and update its timer count. Raises `ProtocolViolation`.
 
-    Many programs deliver their own broadcasts. Where the sender is no destination, that is no part of the step.
+    Many programs deliver their own broadcasts. Such a delivery is dropped if the sender is not a destination.
     """
     reply, event = node.reply, node.event
     if node.fired or event is None:
@@ -39,7 +39,7 @@ def step_to(node: Node) -> Step:
 
 
 def note_multicasts(node: Node) -> None:
-    """Add to the new `node` the multicasts of which its input tells (see `Body`)."""
+    """Add to the new `node` the multicasts that its input reveals (see `Body`)."""
     message = node.event
     if isinstance(message, Packet):
         if message.control.multicasts:
@@ -49,7 +49,7 @@ def note_multicasts(node: Node) -> None:
 
 
 def never_got(did: str, id: MessageId) -> Breach:
-    """The breach of a process that `did` something with a message that it cannot know."""
+    """Return the violation of a process that uses a message it cannot know; `verb` is, for example, "delivered"."""
     name = f"{id[0]}.{id[1]}"
     return Breach(f"{did} {name} without having sent or received it", NAME_IT.format(name))
 
@@ -78,9 +78,9 @@ def _packet(node: Node, packet: Outgoing) -> Packet | Signal:
 
 
 def _known(node: Node, id: MessageId, did: str) -> Message:
-    """The message with this name: one that the process sent or received, or one that came inside another's packet.
+    """Return the message with this id: one that the process sent or received, or one piggybacked on another packet.
 
-    Whether such a message really lies in the causal past of the other one is checked by the search.
+    The search checks whether a piggybacked message really lies in the causal past of its carrier.
     """
     sender, number = id
     if message := next(_namesakes(node, id), None):
@@ -93,7 +93,7 @@ def _known(node: Node, id: MessageId, did: str) -> Message:
 
 
 def _namesakes(node: Node, id: MessageId) -> Iterator[Message]:
-    """Yield the messages with this name that the process has sent or received, the latest first."""
+    """Yield the messages with this id that the process has sent or received, the latest first."""
     for earlier in node.ancestors():
         message = earlier.event.message if isinstance(earlier.event, Packet) else earlier.event
         if isinstance(message, Message) and message[:2] == id:

@@ -1,6 +1,6 @@
-"""One run, executed step by step in plain Python over plain values, independently of the engine.
+"""The reference interpreter: executes one run step by step in plain Python, independently of the search engines.
 
-Used to write traces, to replay them and to follow the counterexamples of other tools.
+It is used to record traces, to replay them, and to follow the counterexamples of other tools.
 """
 
 from __future__ import annotations
@@ -21,13 +21,12 @@ Choice = TypeVar("Choice")
 
 
 class StepTaken(NamedTuple):
-    """What one step did. `message` was sent, or is that of the packet `taken`: received, duplicated or lost.
+    """The effects of one step. `message` was sent, or is carried by the packet `taken` (received, duplicated or lost).
 
-    `called` is the model's name of an internal or joint step; `transmitted` what went out, also by the receivers of a
-    rendezvous, and `met` the numbers of what was received in the same step. `deliveries` are (message, process), in
-    order; `states` the new states of the processes that took part, None where one is down. `waiting` is what is in
-    transit and not taken now, `held` what has arrived and is not delivered, both after the step and sorted. `wrong`
-    names the properties that the deliveries violate: CausalOrder, Integrity.
+    `called` is the model's name for an internal or joint step. `transmitted` are the new packets, and `met` the numbers
+    of those received in the same step (a rendezvous). `deliveries` are (message, process) pairs, in order; `states` the
+    new states of the participants, None if down. After the step, `waiting` are the packets that their receiver refuses,
+    and `held` the buffered messages, both sorted. `wrong` names the violated properties: CausalOrder, Integrity.
     """
 
     event: Event
@@ -50,17 +49,17 @@ class StepTaken(NamedTuple):
 
 
 class Run(System):
-    """One run, from the initial state on."""
+    """A run in progress: a `System` that starts in the initial state and executes events."""
 
     _transmitted = 0
 
     def apply(self, event: Event) -> StepTaken:
-        """Take one step. Raises ImpossibleStep, with the reason, where the system cannot take it."""
+        """Execute one event. Raises ImpossibleStep, with the reason, if it is not enabled."""
         taken = self.take(event)
         return taken._replace(waiting=self.waiting_packets(), held=self.held(), down=self.down)
 
     def take(self, event: Event) -> StepTaken:
-        """The same, without looking for what waits, is held or is down after the step."""
+        """Execute one event like `apply`, but leave `waiting`, `held` and `down` of the result empty."""
         if not isinstance(event, JointEvent) and event.process not in self.locals:
             raise ImpossibleStep(f"there is no process {event.process}: processes are 1 to {self.bounds.processes}")
         if isinstance(event, SendEvent):
@@ -86,7 +85,7 @@ class Run(System):
         return self._took_place(StepTaken(event, message), p, effect)
 
     def _meet(self, event: SendEvent, message: Message, label: str) -> StepTaken:
-        """Take a send together with the receipts of its packets."""
+        """Execute a send together with the receipts of its packets."""
         combinations, refusals = self._rendezvous(event.process, event.dests)
         if event.alternative not in combinations:
             raise _impossible(label, refusals[0] if refusals else f"it has no alternative {event.alternative}")
@@ -148,7 +147,7 @@ class Run(System):
         return taken
 
     def _took_place(self, taken: StepTaken, process: int, effect: Effect) -> StepTaken:
-        """The system after `effect`, and the step with it."""
+        """Apply `effect` at `process`, and return `taken` extended by it."""
         self.locals[process] = effect.local
         if effect.delivered:
             old = self.deliveries
@@ -167,7 +166,7 @@ class Run(System):
         return transit
 
     def _find(self, event: ReceiveEvent | FaultEvent, label: str) -> Transit:
-        """The packet that an event means."""
+        """Return the packet in transit that an event refers to."""
         if event.sender is not None:
             channel = self.on_channel(event.sender, event.process)
             if not 0 <= event.place < len(channel):

@@ -13,7 +13,7 @@ Deliveries = Sequence[Sequence[Message]]
 
 
 class Inversion(NamedTuple):
-    """Process `one` delivers `first` before `second`, and process `other` delivers them the other way round."""
+    """A violation of TotalOrder: process `one` delivers `first` before `second`, and process `other` the reverse."""
 
     one: int
     other: int
@@ -22,7 +22,7 @@ class Inversion(NamedTuple):
 
 
 class Gap(NamedTuple):
-    """Process `has` has delivered `message`, and its destination `lacks` has not."""
+    """Process `has` has delivered `message`, but its destination `lacks` has not."""
 
     has: int
     lacks: int
@@ -30,16 +30,16 @@ class Gap(NamedTuple):
 
 
 def common_messages(deliveries: Deliveries) -> Iterator[tuple[int, int, list[Message], list[Message]]]:
-    """Each pair of processes, with the messages that both deliver in the order of the one and of the other.
+    """Yield each pair of processes with the messages that both deliver, in the delivery order of each.
 
-    Of a message that is delivered twice, the first delivery counts.
+    If a message is delivered twice, the first delivery counts.
     """
     for (p, here), (q, there) in combinations(enumerate(map(dict.fromkeys, deliveries), 1), 2):
         yield p, q, [m for m in here if m in there], [m for m in there if m in here]
 
 
 def inversion(deliveries: Deliveries) -> Inversion | None:
-    """Two messages that two processes deliver in opposite orders; None where TotalOrder holds."""
+    """Find two messages that two processes deliver in opposite orders; return None if TotalOrder holds."""
     for p, q, here, there in common_messages(deliveries):
         for first, second in zip(here, there, strict=True):
             if first != second:
@@ -48,9 +48,9 @@ def inversion(deliveries: Deliveries) -> Inversion | None:
 
 
 def gap(deliveries: Deliveries, down: Sequence[int]) -> Gap | None:
-    """A message that some process has delivered, and a destination that is not `down` has not; None without one.
+    """Find a message that one process has delivered, but a destination that is not `down` has not; else None.
 
-    It violates Agreement in a state in which nothing more can happen.
+    This violates Agreement if the state is quiescent.
     """
     for p, delivered in enumerate(deliveries, 1):
         for message in delivered:

@@ -1,4 +1,7 @@
-"""What is wrong at the end of one run (`checker.run`), in words."""
+"""Builds counterexamples from violating runs: finds the offending process and message, and explains the violation.
+
+For Minimality, a *fact* (m, d) is a piece of control information that says "process d must still get message m".
+"""
 
 from __future__ import annotations
 
@@ -18,11 +21,11 @@ from .property_words import refusal
 from .violations import Loop, needlessly_held, refused_sends, waits_needlessly
 
 Holder = tuple[str, int, frozenset[Any], frozenset[Any]]
-"""Who holds facts, in words and by its process; those that it holds, and those that are required there."""
+"""A state or packet that holds facts: its description, its process, the facts that it holds, and those required."""
 
 
 def taken_and_explained(run: Run, item: str | UserProperty, schedule: Schedule) -> Witness:
-    """Take `schedule` in the new `run`, and say how its end violates the property."""
+    """Execute `schedule` on the fresh `run`, and explain how its end violates the property `item`."""
     before, last = dict(run.locals), None
     for event in schedule:
         before, last = dict(run.locals), run.take(event)
@@ -36,7 +39,7 @@ def taken_and_explained(run: Run, item: str | UserProperty, schedule: Schedule) 
 
 
 def explain_lasso(run: Run, property: str, schedule: Schedule, stem: int) -> Witness:
-    """Take `schedule` in the new `run`, and say how repeating all but its first `stem` steps violates the property."""
+    """Execute `schedule` on the fresh `run`, and explain how the loop after `stem` steps violates the property."""
     loop = Loop(property)
     for event in schedule[:stem]:
         run.take(event)
@@ -63,8 +66,8 @@ def _refused_send(run: Run, process: int, dests: frozenset[int]) -> str:
 
 
 def explained(run: Run, property: str, schedule: Schedule, last: StepTaken | None = None) -> Witness:
-    """What is wrong at the end of `run`, which took `schedule`; `last` is its last step, where it may be another than
-    a receipt that delivers too early."""
+    """Explain the violation at the end of `run`, which has executed `schedule`. `last` is its last step; it may be
+    omitted if that step is a receipt that delivers its own message too early."""
     if property == "CausalOrder":
         return _too_early(run, schedule, last)
     if property == "TotalOrder" and (inverted := inversion(run.deliveries)):
@@ -112,7 +115,7 @@ def explain_stray_delivery(schedule: Schedule, pasts: list[Past]) -> Witness | N
 
 
 def _too_early(run: Run, schedule: Schedule, last: StepTaken | None) -> Witness:
-    """The first message of the last step that is delivered although one that must precede it is not."""
+    """Explain the first delivery of the last step that overtakes a message which must precede it."""
     event = schedule[-1]
     if last is not None:
         delivered = [(p, (message.sender, message.number)) for message, p in last.deliveries]
@@ -132,7 +135,7 @@ def _too_early(run: Run, schedule: Schedule, last: StepTaken | None) -> Witness:
 
 
 def _held_needlessly(run: Run) -> Iterator[tuple[int, MessageId]]:
-    """(process, message): held back although all that must precede it is delivered."""
+    """Yield (process, message) for each message that is held back although all its predecessors are delivered."""
     for transit in run.waiting_packets():
         if transit.sent is not None and waits_needlessly(run, transit):
             yield transit.packet.to, transit.sent.id
@@ -141,8 +144,8 @@ def _held_needlessly(run: Run) -> Iterator[tuple[int, MessageId]]:
 
 
 def _inexact(run: Run, schedule: Schedule) -> Witness:
-    """The smallest fact that is missing or redundant: in the state of the last step's process, else in a copy, else in
-    another state."""
+    """Explain the smallest missing or redundant fact. Look first in the state of the last step's process, then in the
+    packets in transit, then in the other states."""
     for holder, p, asserted, required in _holders(run, getattr(schedule[-1], "process", 1) if schedule else 1):
         if asserted != required:
             is_missing = bool(required - asserted)

@@ -1,4 +1,4 @@
-"""The properties judged while a run goes on: at every step, only what the step changed."""
+"""A runtime monitor: evaluates properties after each step of a run, on only the parts that the step changed."""
 
 from __future__ import annotations
 
@@ -17,24 +17,24 @@ Locals = Mapping[int, Local]
 
 
 class Judge:
-    """Says after each step of a run which of `properties` it violates.
+    """Reports after each step of a run which of `properties` the step violates.
 
-    Delivery is judged where asked (`is_stuck`): nothing else can happen, which a search knows before we do. A run that
-    goes on for ever is no violation here.
+    Delivery is checked only on request (`is_stuck`), since the caller knows sooner when a run is quiescent. Violations
+    by infinite runs are left to `LoopMonitor`.
     """
 
     def __init__(self, properties: tuple[str | UserProperty, ...]) -> None:
         self.names = frozenset(map(name_of, properties))
         self._own = tuple(p for p in properties if isinstance(p, UserProperty))
         self.refused: dict[str, Mapping[str, Any]] = {}
-        """For each violated property of the user, the latest values to which it answered False."""
+        """For each violated user property, the latest arguments for which it returned False."""
 
     def wrong_at_start(self, run: Run) -> frozenset[str]:
-        """What the initial states violate."""
+        """Return the names of the properties that the initial state violates."""
         return frozenset(self._wrong_in_states(run, list(run.processes)))
 
     def wrong_after(self, run: Run, before: Locals, taken: StepTaken) -> frozenset[str]:
-        """What the step violates that led from the processes `before` to where `run` is now."""
+        """Return the names of the properties that the step `taken` violates; `before` are the previous local states."""
         changed = [p for p, _ in taken.states]
         wrong = {name for name in AT_DELIVERIES if name in self.names and name in taken.wrong}
         wrong.update(self._wrong_in_states(run, changed))
@@ -43,7 +43,7 @@ class Judge:
         return frozenset(wrong)
 
     def is_stuck(self, run: Run) -> bool:
-        """Whether Delivery is among the properties and the state reached violates it."""
+        """Return whether Delivery is monitored, and the run is quiescent with an undelivered message."""
         return "Delivery" in self.names and bool(run.undelivered()) and not run.moves()
 
     def _wrong_in_states(self, run: Run, processes: list[int]) -> Iterator[str]:

@@ -1,6 +1,6 @@
-"""One process of a run, what is in transit to it, and what a step of the model does there.
+"""The effect of one model step on one process: its new state and causal past, its packets and its deliveries.
 
-Plain values and functions over them, as checker/README.md has them; who may take which step is said elsewhere.
+These are pure functions on plain values. The module `system` decides which steps are enabled.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from ..identity import freeze
 from ..incarnations import can_mean
 
 Copy = tuple[MessageId | None, int]
-"""(message, destination): what a packet in transit carries and where it goes; None for a signal."""
+"""(message, destination) of a packet in transit; the message is None for a signal (control message)."""
 
 
 class Transit(NamedTuple):
-    """A packet in transit and its message, which carries the past before its own send; None for a signal.
+    """A packet in transit. `sent` is its message with the causal past of its send; None for a signal.
 
     `number` counts the packets and signals of the run, from 1, in the order of transmission.
     """
@@ -31,7 +31,7 @@ class Transit(NamedTuple):
 
     @property
     def message(self) -> MessageId | None:
-        """The identity of its message; None for a signal."""
+        """The id of the message that it carries; None for a signal."""
         return self.sent.id if self.sent else None
 
     @property
@@ -46,8 +46,8 @@ class Transit(NamedTuple):
 
 
 class Local(NamedTuple):
-    """A process: its model state, its past, the messages that have arrived and are not delivered, how many it has sent
-    in all and before its last restart. A process that is down has no model state."""
+    """One process: its model state (None while it is down), its causal past, the messages that it has received but not
+    delivered (`held`), and its number of sends in total (`sent`) and before its last restart (`earlier`)."""
 
     state: State
     past: Past = Past()
@@ -62,16 +62,16 @@ class Local(NamedTuple):
         return freeze(self.state), *self[1:]
 
     def crashed(self) -> Local:
-        """The process after a crash: what it knew and what had arrived is gone."""
+        """Return the process after a crash, which loses its model state and its held messages."""
         return self._replace(state=None, held=frozenset(), down=True)
 
     def restarted(self, state: State) -> Local:
-        """The process after a restart in `state`; a model counts its messages anew."""
+        """Return the process after a restart in `state`. The model numbers its messages from 1 again."""
         return self._replace(state=state, earlier=self.sent, down=False)
 
 
 class Effect(NamedTuple):
-    """What one step of the model did at one process. `wrong` names the properties that its deliveries violate."""
+    """The effect of one model step at one process. `violated` names the properties that its deliveries violate."""
 
     local: Local
     transmitted: tuple[Transit, ...]
@@ -80,8 +80,8 @@ class Effect(NamedTuple):
 
 
 def after_send(local: Local, step: Step, message: Message, takes_own: bool = False) -> Effect:
-    """The process after it has sent `message`, numbered as the checker knows it; `takes_own`: its own copy arrives in
-    the same step (--self at-send), unless the step leaves it in transit."""
+    """Return the effect of sending `message`, which has the checker's numbering. With `takes_own` (--self at-send) the
+    sender's own copy arrives in the same step, unless the step leaves it in transit."""
     _require_earlier(local, message.sender, step)
     sent = Sent(message, local.past, step.depends_on, local.earlier)
     past = local.past.after_send(message, step.depends_on, local.earlier)
@@ -93,7 +93,7 @@ def after_send(local: Local, step: Step, message: Message, takes_own: bool = Fal
 
 
 def after_receive(local: Local, process: int, step: Step, sent: Sent | None) -> Effect:
-    """The process after it has taken a packet with the message `sent`, or a signal (None)."""
+    """Return the effect of receiving a packet with the message `sent`, or a signal if that is None."""
     _require_earlier(local, process, step)
     if sent and process in sent.message.dests:
         local = local._replace(held=local.held | {sent})
@@ -101,7 +101,7 @@ def after_receive(local: Local, process: int, step: Step, sent: Sent | None) -> 
 
 
 def after_internal(local: Local, process: int, step: Step) -> Effect:
-    """The process after a step by itself, which is an event of its own where the order is semantic."""
+    """Return the effect of an internal step. Under semantic order the step is recorded as an event."""
     _require_earlier(local, process, step)
     if step.depends_on is not None:
         local = local._replace(past=local.past.after_internal(step.depends_on))
@@ -114,7 +114,7 @@ def _require_earlier(local: Local, process: int, step: Step) -> None:
 
 
 def is_due(sent: Sent, here: Past, process: int) -> bool:
-    """Whether all messages to `process` that must precede this one are delivered there; `here` is its own past."""
+    """Return whether `process`, whose causal past is `here`, has delivered all that must precede `sent`."""
     return sent.must_precede() & sent.past.to(process) <= here.delivered_at(process)
 
 
@@ -149,7 +149,7 @@ def _after(
 
 
 def _candidates(message: Message, known: Sequence[Sent], process: int, does: str) -> list[Sent]:
-    """Return the sends that `message` can mean, in the order of `known`. Raises ModelError if there is none."""
+    """Return the sends that `message` can refer to, in the order of `known`. Raises ModelError if there is none."""
     found = [sent for sent in known if can_mean(message, sent, process)]
     if not found:
         raise ModelError(
@@ -160,7 +160,7 @@ def _candidates(message: Message, known: Sequence[Sent], process: int, does: str
 
 
 def _delivered_one(candidates: list[Sent], current: Sent | None, held: frozenset[Sent], past: Past, at: int) -> Sent:
-    """Choose the send that a delivery means. Only an untagged message after a restart has several candidates."""
+    """Choose the send that a delivery refers to. Only an untagged message after a restart has several candidates."""
     arrived = {sent.id for sent in held}
 
     def rank(sent: Sent) -> tuple[int, int]:

@@ -14,11 +14,11 @@ from ..programs.protocol import quoted
 from ..properties import KINDS, UserProperty, as_given
 
 LONGEST = 300
-"""The most characters that are shown of one value, or of one process's part of it."""
+"""The maximum number of characters shown of one value, or of one process's part of it."""
 
 
 def refusal(item: UserProperty, values: Mapping[str, Any]) -> str:
-    """One line that says that the property answered False when it was given `values`."""
+    """Explain in one line that a user property returned False: its docstring, the process and the arguments."""
     text = f"{item.name} does not hold"
     text += f" at process {values['process']}" if "process" in values else ""
     text += f' ("{_short(item.words)}")' if item.words else ""

@@ -16,11 +16,11 @@ MAX_COMBINATIONS = 1024
 def combine_receipts(
     sends: Sequence[tuple[Outcome, Sequence[Item]]], receive: Callable[[Outcome, Item], Sequence[Outcome]]
 ) -> dict[int, Outcome]:
-    """Return the outcomes in which every packet is received, by ascending number.
+    """Enumerate the outcomes of a rendezvous, in which every packet of a send is received at once, by ascending number.
 
     `sends` has the outcome and the packets of each alternative of the send. `receive` gives the alternatives of one
     receipt. Alternative s of S, followed by r1 of R1, r2 of R2, ..., has the number s + S * (r1 + R1 * (r2 + ...)).
-    Raises ModelError beyond MAX_COMBINATIONS.
+    Raises ModelError beyond `MAX_COMBINATIONS`.
     """
     found = {}
     stack = [(number, len(sends), outcome, packets) for number, (outcome, packets) in enumerate(sends)]

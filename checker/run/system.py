@@ -1,6 +1,7 @@
-"""The system around a model in one state of a run: its processes, what is in transit, and what may happen next.
+"""The reference semantics of the distributed system: its global state, and which events are enabled in it.
 
-What checker/README.md says is explored, in plain Python over plain values, independently of the engine.
+It follows checker/README.md in plain Python, independently of the search engines. A model method may return several
+steps, its *alternatives*. On a *rendezvous* channel a send and the receipts of its packets form one step.
 """
 
 from __future__ import annotations
@@ -31,14 +32,14 @@ Effects = list[tuple[int, Effect]]
 
 
 class ImpossibleStep(ConfigurationError):
-    """A schedule asks for a step that the system cannot take in the state reached."""
+    """A schedule contains an event that is not enabled in the current state."""
 
 
 class System:
-    """One state of a run: per process its `Local`, and the packets in transit by number, the oldest first."""
+    """A global state: the `LocalState` of each process, and the packets in transit by number, the oldest first."""
 
     def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> None:
-        """The initial state. `scenario` restricts the run to its script; `bounds` are those of `scripted_bounds`."""
+        """Create the initial state. A `scenario` restricts the run to its script; use `scripted_bounds` with it."""
         self.calls = calls
         self.bounds = bounds
         self.scenario = scenario
@@ -46,9 +47,9 @@ class System:
         self.in_transit: dict[int, Transit] = {}
         self.faults: dict[str, int] = dict.fromkeys(FAULTS, 0)
         self.deliveries: tuple[tuple[Message, ...], ...] = ((),) * bounds.processes
-        """For each process the messages that it has delivered, in order; no part of `global_state`."""
+        """For each process, the messages that it has delivered, in order. Not part of `global_state`."""
         self.is_short = calls.model.direct and not bounds.duplicates
-        """Whether a message and a process tell a packet."""
+        """Whether message and receiver identify a packet, so that events can omit its sender and index."""
 
     @property
     def processes(self) -> range:
@@ -62,17 +63,17 @@ class System:
 
     @property
     def pasts(self) -> dict[int, Past]:
-        """The past of every process."""
+        """The causal past of every process."""
         return {p: local.past for p, local in self.locals.items()}
 
     @property
     def takes_own(self) -> bool:
-        """Whether a sender takes its own copy within the send."""
+        """Whether a sender receives its own copy within the send step (--self at-send)."""
         return self.bounds.self_addressed == "at-send"
 
     @property
     def down(self) -> tuple[int, ...]:
-        """The processes that have crashed and not come back."""
+        """The processes that have crashed and not restarted."""
         return tuple(p for p, local in self.locals.items() if local.down)
 
     def branch(self) -> Self:
@@ -82,7 +83,7 @@ class System:
         return other
 
     def global_state(self) -> tuple[object, ...]:
-        """A hashable value, equal for equal states: the numbers of packets left out, unordered channels as bags."""
+        """Return a hashable key of the state, without packet numbers and with unordered channels as multisets."""
         contents = [transit.key for transit in self.in_transit.values()]
         network: frozenset[tuple[object, object]] = frozenset(Counter(contents).items())
         if self._is_queued():
@@ -91,15 +92,15 @@ class System:
         return tuple(local.key for local in self.locals.values()), network, tuple(self.faults.values())
 
     def on_channel(self, sender: int, to: int) -> list[Transit]:
-        """What is in transit from `sender` to `to`, the oldest first."""
+        """Return the packets in transit from `sender` to `to`, the oldest first."""
         return [t for t in self.in_transit.values() if (t.packet.sender, t.packet.to) == (sender, to)]
 
     def place_of(self, transit: Transit) -> int:
-        """Its place, from 0, among what is in transit on its channel."""
+        """Return the index, from 0, of a packet among those in transit on its channel."""
         return self.on_channel(transit.packet.sender, transit.packet.to).index(transit)
 
     def enabled(self) -> tuple[Event, ...]:
-        """Every event that may happen now: sends, receives, internal and joint steps, faults; equal packets once."""
+        """Return all enabled events: sends, receives, internal and joint steps, faults. Equal packets count once."""
         return (
             *self.enabled_sends(),
             *self.enabled_receives(),
@@ -109,7 +110,7 @@ class System:
         )
 
     def enabled_sends(self) -> tuple[Event, ...]:
-        """The sends that bounds, scenario, model and, in a rendezvous, the receivers allow now."""
+        """Return the sends that the bounds, the scenario, the model and, in a rendezvous, the receivers allow now."""
         return tuple(
             SendEvent(p, dests, alternative)
             for p in self.processes
@@ -119,7 +120,7 @@ class System:
         )
 
     def enabled_receives(self) -> tuple[Event, ...]:
-        """The receives that model, channel and scenario allow now: by process, then message, or sender and place."""
+        """Return the receives that model, channel and scenario allow, by process and then by message or channel."""
         ready = [t for t in self._distinct() if not self._why_not_receive(t)]
         if self.is_short:
             ready.sort(key=lambda t: (t.packet.to, t.message or ()))
@@ -132,15 +133,15 @@ class System:
         )
 
     def enabled_internals(self) -> tuple[InternalEvent, ...]:
-        """The steps that processes may take by themselves."""
+        """Return the enabled spontaneous steps of single processes."""
         return tuple(InternalEvent(p, number) for p in self.processes for number in range(len(self._internals(p))))
 
     def enabled_joints(self) -> tuple[JointEvent, ...]:
-        """The steps that all processes may take together."""
+        """Return the enabled steps that all processes take together."""
         return tuple(JointEvent(number) for number in range(len(self._joints())))
 
     def enabled_faults(self) -> tuple[Event, ...]:
-        """The faults that the bounds allow: duplicates, losses, crashes, restarts."""
+        """Return the faults that the bounds still allow: duplicates, losses, crashes, restarts."""
         faults = [
             FaultEvent(kind, t.packet.to, t.packet.sender, self.place_of(t))
             for kind, packets in (("duplicate", self._distinct()), ("lose", self._losable()))
@@ -150,45 +151,45 @@ class System:
         return tuple(fault for fault in faults if not self._why_not_fault(fault))
 
     def waiting_packets(self) -> tuple[Transit, ...]:
-        """What is in transit to a process that does not take it now, whatever the channel says, sorted by copy."""
+        """Return the packets that the model at a live receiver refuses now, ignoring channel order; sorted by copy."""
         waiting = [t for t in self.in_transit.values() if not self.locals[t.packet.to].down and not self._offer(t)]
         return tuple(sorted(waiting, key=lambda t: _order(t.copy)))
 
     def waiting(self) -> tuple[Copy, ...]:
-        """The copies in transit whose delivery condition does not hold now, whatever the channel says; sorted."""
+        """Return (message, destination) for each of the `waiting_packets`."""
         return tuple(transit.copy for transit in self.waiting_packets())
 
     def held(self) -> tuple[tuple[MessageId, int], ...]:
-        """(message, process): what has arrived and is not delivered, sorted."""
+        """Return (message, process) for each message that has arrived but is not delivered, sorted."""
         return tuple(sorted((sent.id, p) for p, local in self.locals.items() for sent in local.held))
 
     def undelivered(self) -> tuple[tuple[MessageId, int], ...]:
-        """(message, destination): what has been sent and is not delivered at a process that is up, sorted."""
+        """Return (message, destination) for each sent message that a live destination has not delivered, sorted."""
         sent = {s for p, local in self.locals.items() for s in local.past.sent if s.message.sender == p}
         copies = {(s.id, d) for s in sent for d in s.message.dests if not self.locals[d].down}
         return tuple(sorted(copy for copy in copies if copy not in self.locals[copy[1]].past.delivered))
 
     def offers(self, transit: Transit) -> int:
-        """In how many ways the model takes it now, whatever the channel and the scenario say; 0: it has to wait."""
+        """Count the model's alternatives for receiving a packet, ignoring channel and scenario; 0 if it must wait."""
         return len(self._offer(transit))
 
     def ways_to_send(self, process: int, dests: frozenset[int]) -> int:
-        """In how many ways the model sends to `dests` now, whatever bounds and scenario say; 0: it does not."""
+        """Count the model's alternatives for sending to `dests`, ignoring bounds and scenario; 0 means it refuses."""
         return 0 if self.locals[process].down else len(self._send_steps(process, dests))
 
     def send_alternatives(self, process: int, dests: frozenset[int]) -> Sequence[int]:
-        """Return the numbers of the alternatives of a send, whatever bounds and scenario say."""
+        """Return the numbers of the alternatives of a send, ignoring bounds and scenario."""
         if self.bounds.channel == "rendezvous" and not self.locals[process].down:
             return list(self._rendezvous(process, dests)[0])
         return range(self.ways_to_send(process, dests))
 
     def receivable(self, transit: Transit) -> bool:
-        """Whether the model and the channel let it be received now, whatever the scenario says."""
+        """Return whether the model and the channel allow receiving a packet now, ignoring the scenario."""
         return bool(self._offer(transit)) and self._ahead_on_channel(transit) is None
 
     def moves(self) -> bool:
-        """Whether a receive, an internal or a joint step is possible, whatever the scenario says, or a send that the
-        scenario asks for. Other sends are up to the application, so a message must not have to wait for them."""
+        """Return whether the system is not quiescent: a receive, internal or joint step is possible (ignoring the
+        scenario), or a scripted send. Other sends are up to the application, so delivery must not depend on them."""
         if any(self.receivable(transit) for transit in self.in_transit.values()):
             return True
         if self.scenario is not None and self.enabled_sends():
@@ -196,7 +197,7 @@ class System:
         return bool(self.enabled_internals() or self.enabled_joints() or self.stopped_timers())
 
     def stopped_timers(self) -> list[int]:
-        """The processes of a program whose timers are set, and would fire but for the bound `--timers`."""
+        """Return the processes of a program whose timers are set, and would fire but for the bound `--timers`."""
         states = self.states.items()
         return [p for p, state in states if isinstance(state, Node) and state.timer and not self._internals(p)]
 
@@ -235,7 +236,7 @@ class System:
         return 1 <= len(dests) <= (1 if self.bounds.dests == "unicast" else len(others)) and dests <= others
 
     def _message(self, process: int, dests: frozenset[int]) -> Message:
-        """The next message of `process`, numbered as the checker knows it."""
+        """Return the next message of `process`, in the checker's numbering, which continues across restarts."""
         return Message(process, self.locals[process].sent + 1, dests)
 
     def _send_steps(self, process: int, dests: frozenset[int]) -> tuple[Step, ...]:
@@ -290,7 +291,7 @@ class System:
         return bool(copies) and not any(self.receivable(copy) for copy in copies)
 
     def _ahead_on_channel(self, transit: Transit) -> Transit | None:
-        """The older one on the same channel that has to be received before `transit`, if there is one."""
+        """Return the older packet on the same channel that must be received before `transit`, or None."""
         if not self._is_queued():
             return None
         channel = self.on_channel(transit.packet.sender, transit.packet.to)
@@ -303,7 +304,7 @@ class System:
         return self.calls.channel_rule in ("fifo", "fifo-delivery")
 
     def _distinct(self) -> Iterator[Transit]:
-        """What is in transit, by destination and sender, the oldest first; of equal ones the oldest only."""
+        """Yield the packets in transit by destination and sender, the oldest first; of equal ones only the oldest."""
         seen: set[object] = set()
         for transit in sorted(self.in_transit.values(), key=lambda t: (t.packet.to, t.packet.sender, t.number)):
             if transit.key not in seen:
@@ -311,7 +312,7 @@ class System:
                 yield transit
 
     def _losable(self) -> Iterator[Transit]:
-        """As `_distinct`, but on a queue equal packets count once only where they are adjacent."""
+        """Like `_distinct_packets`, but on a FIFO channel equal packets count once only if they are adjacent."""
         if not self._is_queued():
             return self._distinct()
         queued = sorted(self.in_transit.values(), key=lambda t: (t.packet.to, t.packet.sender, t.number))

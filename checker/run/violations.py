@@ -1,4 +1,7 @@
-"""The built-in properties judged on one run: at its end, and on the loop of a lasso."""
+"""Evaluates the built-in properties on a single run: in its current state, and on the loop of a lasso.
+
+A *lasso* is a run whose last steps repeat for ever. A *fact* (m, d) says "process d must still get message m".
+"""
 
 from __future__ import annotations
 
@@ -14,11 +17,11 @@ from .across import gap, inversion
 from .local import Transit, is_due
 
 AT_DELIVERIES = ("CausalOrder", "Integrity")
-"""Properties that a delivery violates: `StepTaken.wrong`."""
+"""The properties that a single delivery can violate; see `StepTaken.wrong`."""
 
 
 def broken_at_end(run: Run, property: str) -> bool | None:
-    """Whether the state reached violates a built-in property; None for those of `AT_DELIVERIES` and the user's."""
+    """Return whether the current state violates a built-in property; None if it is not a state property."""
     if property == "TotalOrder":
         return inversion(run.deliveries) is not None
     if property == "Agreement":
@@ -46,8 +49,8 @@ def refused_sends(run: Run) -> list[tuple[int, frozenset[int]]]:
 
 
 Duty = tuple[object, ...] | int | SendEvent | None
-"""What must not stay enabled for ever and never happen: the receipt of a packet, the steps of a process by itself, a
-send that a scenario asks for, the joint steps (None)."""
+"""An action under weak fairness, which must not stay enabled for ever without happening: the receipt of a packet, the
+internal steps of a process, a scripted send, or the joint steps (None)."""
 
 
 class Loop:
@@ -62,7 +65,7 @@ class Loop:
         """The sends that every state of the loop refuses."""
 
     def see(self, run: Run, taken: StepTaken | None) -> None:
-        """The next state of the loop, its first one included, and the step of the loop that led to it."""
+        """Record the next state of the loop and the step `taken` to it; pass None for the loop's first state."""
         enabled = set(_duties(run))
         if taken is None:
             self._first, self._always = run.global_state(), enabled
@@ -95,12 +98,12 @@ def _duties(run: Run) -> Iterator[Duty]:
 
 
 def holds_needlessly(run: Run, process: int) -> bool:
-    """Whether a message that has arrived at `process` could be delivered, and no step does so now."""
+    """Return whether `process` holds a deliverable message that no internal step delivers now."""
     return bool(needlessly_held(run, process))
 
 
 def needlessly_held(run: Run, process: int) -> list[MessageId]:
-    """Return the arrivals at `process` that are due and that no internal step delivers now, sorted."""
+    """Return the deliverable messages that `process` holds and that no internal step delivers now, sorted."""
     local = run.locals[process]
     if not local.held:
         return []
@@ -110,7 +113,7 @@ def needlessly_held(run: Run, process: int) -> list[MessageId]:
 
 
 def waits_needlessly(run: Run, transit: Transit) -> bool:
-    """Whether the message of a packet that its process does not take could be delivered."""
+    """Return whether the message of a packet that its receiver refuses is deliverable in causal order."""
     at, sent = transit.packet.to, transit.sent
     past = run.locals[at].past
     if sent is None or at not in sent.message.dests or (sent.id, at) in past.delivered:
@@ -119,14 +122,14 @@ def waits_needlessly(run: Run, transit: Transit) -> bool:
 
 
 def inexact_state(run: Run, process: int) -> bool:
-    """Whether a state asserts other facts than those required; never, where the model does not say."""
+    """Return whether a state's facts differ from the required ones; False if the model defines no facts."""
     local = run.locals[process]
     facts = None if local.down else run.calls.facts_of_state(local.state)
     return facts is not None and facts != local.past.required()
 
 
 def inexact_packet(run: Run, transit: Transit) -> bool:
-    """The same of a packet in transit."""
+    """Return whether a packet's facts differ from the required ones; False if the model defines no facts."""
     packet, sent = transit.packet, transit.sent
     if not isinstance(packet, Packet) or sent is None:
         return False

@@ -41,9 +41,9 @@ _MESSAGE = re.compile(rf"({_NAME})\s*:\s*({_NUMBER})\s*->\s*({_NUMBER}(?:\s*,\s*
 
 
 def load_scenario(path: Path | str) -> Scenario:
-    """Read and parse a scenario file; its name is the file's name without the suffix.
+    """Read and parse a scenario file. The scenario is named after the file, without the suffix.
 
-    Raises EnvironmentProblem (unreadable, not text, too large) and ConfigurationError (what `parse_scenario` raises).
+    Raises EnvironmentProblem (unreadable, not text, too large) and ConfigurationError (as `parse_scenario` does).
     """
     path = Path(path)
     data = read_bytes(path, "scenario", LARGEST_FILE)
@@ -65,7 +65,7 @@ def parse_scenario(text: str, name: str) -> Scenario:
 
 
 class _Parser:
-    """What has been read so far of one scenario."""
+    """A line-by-line parser for one scenario."""
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -76,7 +76,7 @@ class _Parser:
         self.arrivals: list[tuple[int, int, list[str]]] = []
 
     def line(self, number: int, line: str) -> None:
-        """Read one line that is neither empty nor a comment."""
+        """Parse one line that is neither empty nor a comment."""
         self.number = number
         if match := _PROCESSES.fullmatch(line):
             self._read_processes(int(match[1]))
@@ -174,10 +174,10 @@ class _Parser:
 
 
 def scripted_bounds(scenario: Scenario, bounds: Bounds) -> Bounds:
-    """The bounds under which the script runs: its processes and messages, and the channel of `bounds`.
+    """Return `bounds` with the processes, sends and destinations of the scenario; the channel stays.
 
-    Raises ConfigurationError where the script asks for what `bounds` exclude: self-addressed messages that are
-    forbidden, or an order of arrival that FIFO channels cannot produce.
+    Raises ConfigurationError if the script needs something that `bounds` exclude: self-addressed messages, or an order
+    of arrival that FIFO channels cannot produce.
     """
     for m in scenario.messages:
         if m.sender in m.dests and bounds.self_addressed == "forbidden":
@@ -199,13 +199,13 @@ def scripted_bounds(scenario: Scenario, bounds: Bounds) -> Bounds:
 
 
 def next_dests(scenario: Scenario, process: int, number: int) -> frozenset[int] | None:
-    """The destinations of message `number` of `process`; None where the script has no such message."""
+    """Return the destinations of message `number` of `process`; None if the script has no such message."""
     message = scenario.find(process, number)
     return message.dests if message else None
 
 
 def must_be_delivered(scenario: Scenario, process: int, number: int) -> tuple[MessageId, ...]:
-    """The messages that must have been delivered at `process` before it sends its message `number`."""
+    """Return the messages that `process` must have delivered before it sends its message `number`."""
     message = scenario.find(process, number)
     return message.after if message else ()
 
@@ -213,7 +213,7 @@ def must_be_delivered(scenario: Scenario, process: int, number: int) -> tuple[Me
 def must_have_arrived(
     scenario: Scenario, process: int, message: MessageId, channel: str = "unordered"
 ) -> tuple[MessageId, ...]:
-    """The messages that must have arrived at `process` before `message` may be received there, in order of identity.
+    """Return the sorted ids of the messages that must arrive at `process` before it may receive `message`.
 
     A message has arrived when it has been sent and either has been delivered at `process`, or is held there, or cannot
     be received there now, by the model's condition or by the channel. The order is transitive over the `arrive` lines

@@ -15,9 +15,9 @@ _Event = tuple[str, "MessageId", int]
 
 
 def contradiction(scenario: Scenario, in_order: bool) -> str | None:
-    """A cycle of events that each wait for the one before, as text; None if the script can be followed.
+    """Describe a cycle of events that each wait for the previous one; return None if a run can follow the script.
 
-    `in_order`: the copies of one channel arrive in the order in which they were sent.
+    With `fifo`, the copies on one channel must arrive in the order in which they were sent.
     """
     graph: TopologicalSorter[_Event] = TopologicalSorter()
     for m in scenario.messages:

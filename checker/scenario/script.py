@@ -34,5 +34,5 @@ class Scenario:
     arrivals: tuple[tuple[int, tuple[MessageId, ...]], ...] = ()
 
     def find(self, process: int, number: int) -> ScriptedMessage | None:
-        """Message `number` of `process`; None where the script ends earlier."""
+        """Return message `number` of `process`; None if the script has no such message."""
         return next((m for m in self.messages if m.id == (process, number)), None)

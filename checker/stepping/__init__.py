@@ -1,6 +1,6 @@
-"""A model stepped through by hand in the browser, without a search.
+"""The interactive stepper of `precede step`: the user runs a model in the browser by choosing each step.
 
-Rooms: `following` (a path of choices as a run), `answering` (what is said to a request), `server` (that of the page).
+`handlers` turns a list of choices into a run, and `server` serves it over local HTTP.
 """
 
 from .answering import Stepping

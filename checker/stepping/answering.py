@@ -1,4 +1,7 @@
-"""What is said to a request of the page: a run, or a run as a file."""
+"""Request handlers of the interactive stepper: replay the user's choices, and return the run as JSON or as a file.
+
+Each request carries a path, the list of all choices so far. A choice is the zero-based index of an enabled step.
+"""
 
 from __future__ import annotations
 
@@ -17,20 +20,20 @@ MAIN = "stepping.js"
 
 
 class Stepping:
-    """One model under its bounds. It remembers nothing: every request brings its whole path."""
+    """The request handlers for one model and its bounds. Stateless: each request carries its whole path."""
 
     def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> None:
-        """`scenario`, if given, is what the runs follow."""
+        """If `scenario` is given, all runs follow it."""
         self.calls = calls
         self.bounds = bounds
         self.scenario = scenario
 
     def page(self) -> str:
-        """The page, with the initial state."""
+        """Return the HTML page that shows the initial state."""
         return page([self.state([])], f"step: {self.calls.loaded.name}", MAIN, "'self'")
 
     def state(self, path: list[int]) -> dict[str, Any]:
-        """The run of a path, with what is enabled in each of its states."""
+        """Return the run of a path as a JSON object, with the steps enabled in each state."""
         followed = self._follow(path)
         return {
             "path": path,
@@ -40,11 +43,11 @@ class Stepping:
         }
 
     def trace(self, path: list[int]) -> str:
-        """The run as the text of a trace file."""
+        """Return the run of a path as the contents of a trace file."""
         return as_text(self._follow(path).trace)
 
     def scenario_text(self, path: list[int]) -> str:
-        """The run as a scripted scenario. Raises ConfigurationError where it cannot be one."""
+        """Return the run of a path as a scenario. Raises ConfigurationError if that is impossible."""
         return scenario_of(self._follow(path).trace)
 
     def _follow(self, path: list[int]) -> Followed:
@@ -52,7 +55,7 @@ class Stepping:
 
 
 def path_of(found: object) -> list[int]:
-    """The path that a request brings. Raises UsageError for anything else."""
+    """Return the path in a request's JSON body. Raises UsageError if it has no valid path."""
     path = found.get("path") if isinstance(found, dict) else None
     if not isinstance(path, list) or len(path) > LONGEST or not all(type(place) is int for place in path):
         raise UsageError(f"a request brings a path: a list of at most {LONGEST} whole numbers")

@@ -1,4 +1,4 @@
-"""A path of choices as a run: each choice is the place, from 0, of a step among those enabled."""
+"""Replay a path of choices as a run. Each choice is the zero-based index of an enabled step."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from ..scenario import Scenario
 from ..trace import Trace, record
 
 LONGEST = 300
-"""So many steps are taken by hand, at most."""
+"""The maximum number of steps that a user can take."""
 JUDGED = (
     "CausalOrder",
     "Integrity",
@@ -27,19 +27,19 @@ JUDGED = (
     "Delivery",
     "SendProgress",
 )
-"""The properties, in this order. The first step that breaks one is the violation of the run, and stays it."""
+"""The monitored properties, in order of priority. A run keeps the first violation that occurs."""
 
 
 @dataclass(frozen=True)
 class Followed:
-    """A run and, for the initial state and that after each step, what is enabled there, in words."""
+    """A trace, with the descriptions of the steps enabled in the initial state and after each step."""
 
     trace: Trace
     choices: tuple[tuple[str, ...], ...]
 
 
 def follow(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, path: Sequence[int]) -> Followed:
-    """The run that `path` takes. Raises UsageError for a path that names no enabled step, ModelError where the model
+    """Return the run that `path` selects. Raises UsageError if a choice is not enabled, and ModelError if the model
     fails."""
     if len(path) > LONGEST:
         raise UsageError(f"at most {LONGEST} steps are taken by hand")
@@ -66,7 +66,7 @@ def follow(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, path: S
 
 
 def _violation(run: Run, schedule: Schedule, last: StepTaken) -> tuple[str, Witness] | None:
-    """What is wrong after the step `last`, the newest of the run; None where nothing is that the model claims."""
+    """Return the first monitored property of the model that fails after the step `last`, or None."""
     from ..run.violations import AT_DELIVERIES, broken_at_end
 
     claims = {*run.calls.model.claims, *AT_DELIVERIES}

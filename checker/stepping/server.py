@@ -1,7 +1,7 @@
-"""The server of `precede step`: on the loopback interface only, for whoever has the token, and for no other site.
+"""The HTTP server of `precede step`. It listens only on the loopback interface and requires a secret token.
 
-A page of another site could reach the loopback interface through the user's browser. So every request must name this
-server as its host, bring the token, and come from this server's own page where the browser says where it comes from.
+Another site could reach the loopback interface through the user's browser. So every request must name this server as
+its Host, carry the token and, if it has an Origin header, come from this server's own page.
 """
 
 from __future__ import annotations
@@ -31,12 +31,12 @@ HEADERS = {
 
 
 class StepServer(ThreadingHTTPServer):
-    """The server; `address` is what the user opens, with the token."""
+    """The stepper's HTTP server. The user opens `address`, which includes the token."""
 
     daemon_threads = True
 
     def __init__(self, stepping: Stepping, port: int = 0) -> None:
-        """`port` 0: any free one. Raises OSError where the port is taken."""
+        """Listen on `port`, or on any free port if it is 0. Raises OSError if the port is in use."""
         super().__init__((LOOPBACK, port), Handler)
         self.stepping = stepping
         self.token = secrets.token_urlsafe(24)
@@ -44,17 +44,17 @@ class StepServer(ThreadingHTTPServer):
 
     @property
     def port(self) -> int:
-        """The port."""
+        """The port that the server listens on."""
         return int(self.server_address[1])
 
     @property
     def address(self) -> str:
-        """Where the page is."""
+        """The URL of the page, with the token."""
         return f"http://{LOOPBACK}:{self.port}/?token={self.token}"
 
 
 class Handler(BaseHTTPRequestHandler):
-    """One request."""
+    """The handler of one HTTP request."""
 
     server: StepServer
     server_version = "precede"
@@ -62,7 +62,7 @@ class Handler(BaseHTTPRequestHandler):
     timeout = 30
 
     def do_GET(self) -> None:
-        """The page."""
+        """Serve the page."""
         parts = urlsplit(self.path)
         token = parse_qs(parts.query).get("token", [""])[0]
         if not self._is_welcome(token):
@@ -73,7 +73,7 @@ class Handler(BaseHTTPRequestHandler):
         self._answer("text/html; charset=utf-8", self.server.stepping.page)
 
     def do_POST(self) -> None:
-        """A run, as JSON, or as the text of a file."""
+        """Serve the run of the posted path, as viewer JSON, a trace file or a scenario."""
         if not self._is_welcome(self.headers.get("X-Token", "")):
             return
         length = self.headers.get("Content-Length", "")
@@ -98,10 +98,10 @@ class Handler(BaseHTTPRequestHandler):
         self._answer(kind, lambda: answer(path_of(found)))
 
     def log_message(self, format: str, *arguments: object) -> None:
-        """Nothing: requests are not written down, since their addresses hold the token."""
+        """Log nothing, because request URLs contain the token."""
 
     def _is_welcome(self, token: str) -> bool:
-        """Whether a request names this server, brings the token, and comes from no other site; says so if not."""
+        """Return whether the Host, Origin and token are valid. If not, send a 403 response."""
         hosts = {f"{name}:{self.server.port}" for name in (LOOPBACK, "localhost")}
         origin = self.headers.get("Origin")
         is_foreign = origin is not None and origin not in {f"http://{host}" for host in hosts}
@@ -114,7 +114,7 @@ class Handler(BaseHTTPRequestHandler):
         return True
 
     def _answer(self, kind: str, answer: Callable[[], str]) -> None:
-        """Say what `answer` gives. A model is called by one request at a time."""
+        """Send the result of `handler`, under the lock that serialises calls of the model."""
         try:
             with self.server.one_at_a_time:
                 text = answer()
@@ -133,7 +133,7 @@ class Handler(BaseHTTPRequestHandler):
 
 
 def serve(stepping: Stepping, port: int, say: Callable[[str], None]) -> None:
-    """Serve until Ctrl-C; `say` is told the address. Raises OSError where the port is taken."""
+    """Call `say` with the URL, then serve until Ctrl-C. Raises OSError if the port is in use."""
     with StepServer(stepping, port) as server:
         say(server.address)
         try:

@@ -1,10 +1,9 @@
-"""TLC on the matching TLA+ specification: run, read, and compared with our own exploration.
+"""Runs the model checker TLC on a model's TLA+ specification, and cross-checks its result with precede's.
 
-Rooms: `declared` (what a specification can say), `configuration` (what TLC reads), `tools` (Java and the jar),
-`running` (one run), `child` (the process), `endings` (why it gave no verdict), `output`, `coverage` and `values`
-(what it prints), `result`, `mapping` (our states as TLA+ values), `comparing`, `symmetry` (states up to renaming),
-`schedule` (its counterexample as a run of ours), `transitions` and `strays` (steps and states that only one has),
-`validating` and `recorded` (a run of ours that TLC follows), `text`.
+- Running TLC: `configuration`, `runner`, `process`; `custom_specs` for a user's or a generated specification.
+- Reading its output: `output`, `coverage`, `values`, `result`, `report`.
+- Mapping precede's states to TLA+ values: `mapping`, `value_mapping`, and a package of per-model mappings.
+- Cross-checks: `comparison`, `symmetry`, `transitions`, `replay`, `trace_validation`, `trace_encoding`.
 """
 
 from .comparing import Row, StateSets, compare, compare_states, judging_alike

@@ -1,4 +1,7 @@
-"""TLC as a child process: started, listened to, and ended with us."""
+"""Runs TLC as a child process, reads its output, and diagnoses why it ended without a verdict.
+
+The process is killed at the time limit, on Ctrl-C and on SIGTERM, so that Java never outlives precede.
+"""
 
 from __future__ import annotations
 
@@ -27,17 +30,17 @@ VIOLATIONS = (11, 12, 13)
 
 @dataclass(frozen=True)
 class End:
-    """How Java ended: its exit code (negative: the signal that killed it) and what it wrote on standard error."""
+    """Java's exit code (negative: the signal that killed it) and its standard error."""
 
     code: int
     error_text: str
 
 
 class Child:
-    """Java running TLC: `run` listens to it until it ends, a time limit is reached, or the user interrupts.
+    """One Java process running TLC. `run` waits until it ends, the time limit is reached, or the user interrupts.
 
-    Afterwards: `output` is what it said, `end` how it ended, `stopped` why we ended it (None: we did not), `seconds`
-    the wall-clock time from start to exit.
+    Afterwards `output` is its parsed output, `exit_status` how it ended, `stopped` why precede killed it (or None), and
+    `seconds` the wall-clock time from start to exit.
     """
 
     def __init__(self, time_limit: float | None, on_progress: OnProgress | None) -> None:
@@ -50,7 +53,7 @@ class Child:
         self.started = time.monotonic()
 
     def run(self, command: list[str], folder: Path) -> None:
-        """Run `command` in `folder`, where its standard error is kept."""
+        """Run `command` in `folder`, which also receives a file with its standard error."""
         with _terminated_like_interrupted(), (folder / "stderr.txt").open("w+", errors="replace") as errors:
             code = self._listen(command, folder, errors.fileno())
             errors.seek(0)
@@ -59,8 +62,8 @@ class Child:
 
     @property
     def finished(self) -> bool:
-        """Whether TLC said all it has to say: the whole bound explored or all random walks taken, or a violation with
-        its states; and ended with the exit code that belongs to it."""
+        """Whether TLC ended normally, with a matching exit code: it explored the whole bound, took all random walks, or
+        printed a violation with its states."""
         output = self.output
         if self.stopped or output.unreadable or not (output.ended if output.simulates else output.totals):
             return False
@@ -81,7 +84,7 @@ class Child:
             while (reader.is_alive() or process.poll() is None) and not self.stopped:
                 if reader.is_alive():
                     reader.join(TICK_SECONDS)
-                else:  # it has said all, and must still end
+                else:  # its output has ended, but the process has not
                     time.sleep(TICK_SECONDS / 10)
                 self._report(process.pid)
                 if self.time_limit is not None and time.monotonic() - self.started > self.time_limit:
@@ -100,11 +103,11 @@ class Child:
         for line in lines:
             try:
                 self.output.feed(line)
-            except Exception as error:  # go on reading all the same: TLC would wait for us for ever
+            except Exception as error:  # keep reading, or TLC would block on the full pipe
                 self.output.unreadable = self.output.unreadable or f"{type(error).__name__}: {error}"
 
     def _report(self, pid: int) -> None:
-        """TLC tells its figures once a minute; the time and the memory go on between."""
+        """Report progress. TLC updates its counts once a minute; time and memory are measured at every call."""
         output = self.output
         if self.on_progress is not None:
             self.on_progress(Progress(
@@ -119,7 +122,7 @@ class Child:
 
 @contextmanager
 def _terminated_like_interrupted() -> Iterator[None]:
-    """A request to terminate ends the run as Ctrl-C does, so that Java does not outlive us."""
+    """Treat SIGTERM like Ctrl-C in this context, so that Java does not outlive this process."""
 
     def interrupt(number: int, frame: FrameType | None) -> None:
         record_signal(number)

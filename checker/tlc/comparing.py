@@ -1,4 +1,4 @@
-"""Our result and TLC's, side by side; and the two sets of states, one by one."""
+"""Cross-checks precede against TLC: compares their verdicts and counts, and their sets of reachable states."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from .values import NotAValue, parse_state, show
 
 EXAMPLES = 3
 FrozenImage = frozenset[tuple[str, object]]
-"""A state as a member of a set."""
+"""A TLA+ state in hashable form."""
 
 
 class Row(NamedTuple):
-    """One figure of both; `equal` is None where the two cannot be compared."""
+    """One quantity as precede and TLC report it; `equal` is None if the two values are not comparable."""
 
     what: str
     ours: str | int | None
@@ -31,10 +31,10 @@ class Row(NamedTuple):
 
 @dataclass(frozen=True)
 class StateSets:
-    """Two sets of states compared: how many are in both, and the first few that are in one only, as TLA+ values.
+    """The sizes of the intersection and the differences of two state sets, with examples as TLA+ values.
 
-    Where TLC keeps one state of those that differ in the names of processes only, its set is that of all of them;
-    `orbits` is how many it has up to renaming, and `kept` how many it kept.
+    Under symmetry reduction, TLC's set includes all permutations of its states. `orbits` is then the number of its
+    states up to permutation, and `kept` the number that TLC stored.
     """
 
     common: int
@@ -45,23 +45,23 @@ class StateSets:
     orbits: int | None = None
     kept: int | None = None
     strays_ours: frozenset[FrozenImage] = field(default=frozenset(), repr=False, compare=False)
-    """All that only precede has."""
+    """All states that only precede reaches."""
     strays_tlc: frozenset[FrozenImage] = field(default=frozenset(), repr=False, compare=False)
     run_ours: tuple[str, ...] | None = None
-    """A shortest run to a state that only precede has, a text for each step; None where it was not looked for."""
+    """A shortest run to a state that only precede reaches, one string for each step; None if not searched."""
     run_tlc: tuple[str, ...] | None = None
 
     @property
     def equal(self) -> bool:
-        """Whether the sets are the same, and TLC kept no two states where one is enough."""
+        """Whether the sets are equal, and TLC stored only one state of each orbit."""
         return not self.only_ours and not self.only_tlc and self.orbits == self.kept
 
 
 def compare(result: Result, tlc: TlcResult) -> tuple[Row, ...]:
-    """The rows of the comparison.
+    """Return the rows that compare precede's result with TLC's.
 
-    Counts are compared where both explored the whole bound: TLC ends at the first violation, ours when every property
-    is decided; with symmetry only the depth. Of violations the length is compared, where TLC promises a shortest one.
+    Counts are compared if both explored the whole bound: TLC ends at the first violation, precede when every property
+    is decided. With symmetry only the depth is. Counterexample lengths are compared if TLC guarantees a shortest one.
     """
     rows = [_row("verdict", result.verdict, tlc.verdict, "incomplete" not in (result.verdict, tlc.verdict))]
     if "violated" in (result.verdict, tlc.verdict):
@@ -80,7 +80,7 @@ def compare(result: Result, tlc: TlcResult) -> tuple[Row, ...]:
 
 
 def judging_alike(result: Result, tlc: TlcResult) -> TlcResult:
-    """TLC's result; where precede found nothing to judge in the same runs, `holds` is no verdict of TLC either."""
+    """Return TLC's result, with `holds` weakened to `incomplete` if precede found the same runs vacuous."""
     empty = result.complete and result.verdict == "incomplete" and any(p.empty for p in result.properties)
     if tlc.verdict != "holds" or not empty:
         return tlc
@@ -92,21 +92,21 @@ def _row(what: str, ours: str | int | None, tlc: str | int | None, comparable: b
 
 
 def _shortest(result: Result) -> tuple[int | None, list[str]]:
-    """The length of the shortest witness and the properties that have one of that length."""
+    """Return the length of the shortest counterexample, and the properties that have one of that length."""
     lengths = {p.name: p.trace_length for p in result.properties if p.trace_length is not None}
     shortest = min(lengths.values(), default=None)
     return shortest, [name for name, length in lengths.items() if length == shortest]
 
 
 def compare_states(model: str, ours: Iterable[WholeState], dump: Path, channel: str = "unordered") -> StateSets:
-    """Compare the states of ours, mapped as `mapping` says, with those in a dump of TLC, as sets."""
+    """Compare precede's states, mapped to TLA+ values, with the states in TLC's dump file, as sets."""
     return compare_images((image_of(model, state, channel) for state in ours), read_dump(dump))
 
 
 def compare_images(
     ours: Iterable[Image], theirs: Iterable[Image], orbits: tuple[int | None, int | None] = (None, None)
 ) -> StateSets:
-    """Compare two sets of states, one by one."""
+    """Compare two sets of TLA+ states element by element."""
     mapped = set(map(frozen, ours))
     missing = set(mapped)
     only_tlc = set()
@@ -122,7 +122,7 @@ def compare_images(
 
 
 def read_dump(path: Path) -> Iterator[Image]:
-    """The states of a file that TLC wrote with -dump. Raises EnvironmentProblem where it is no such file."""
+    """Yield the states in a file that TLC wrote with -dump. Raises EnvironmentProblem if it is unreadable."""
     try:
         with path.open(encoding="utf-8") as file:
             lines: list[str] = []
@@ -142,12 +142,12 @@ def read_dump(path: Path) -> Iterator[Image]:
 
 
 def frozen(image: Image) -> FrozenImage:
-    """The state, to be put into a set."""
+    """Return a TLA+ state in hashable form."""
     return frozenset(image.items())
 
 
 def _examples(images: set[FrozenImage]) -> tuple[Image, ...]:
-    """The smallest few, always the same ones."""
+    """Return the few states with the shortest text, deterministically."""
     texts = {image: " ".join(f"{name} = {show(value)}" for name, value in sorted(image)) for image in images}
     first = sorted(texts, key=lambda image: (len(texts[image]), texts[image]))[:EXAMPLES]
     return tuple(dict(image) for image in first)

@@ -1,4 +1,5 @@
-"""From a question to what TLC reads: the specification of a model, the values of its constants, what to check."""
+"""Translates a verification problem into TLC's input: the TLA+ modules, and a .cfg file with constants and
+invariants."""
 
 from __future__ import annotations
 
@@ -20,10 +21,10 @@ INVARIANTS = {
     "Minimality": ("MissingInState", "RedundantInState", "MissingInPacket", "RedundantInPacket"),
     "Integrity": ("Integrity",),
 }
-"""The invariants that judge a property. TypeOK is always judged as well. A claim C-KS-L1 is the invariant C_KS_L1."""
+"""The TLA+ invariants that check each property. TypeOK is always checked too. The claim C-KS-L1 becomes C_KS_L1."""
 
 TEMPORAL = ("ImplementsCausalMulticast", "EveryMessageIsDelivered")
-"""What can be asked as a temporal formula: the refinement, and liveness under the fairness of Spec."""
+"""The temporal formulas that TLC can check: the refinement, and liveness under the fairness of Spec."""
 
 PROPERTY_OF = {invariant: name for name, invariants in INVARIANTS.items() for invariant in invariants} | {
     "SemanticOrder": "CausalOrder",
@@ -33,22 +34,22 @@ PROPERTY_OF = {invariant: name for name, invariants in INVARIANTS.items() for in
 }
 
 SEMANTIC = {"CausalOrder": "SemanticOrder", "ImplementsCausalMulticast": "ImplementsSemanticMulticast"}
-"""What is judged instead where the specification says so: the order is semantic there."""
+"""The formulas to check instead if the specification defines them, because its message order is semantic."""
 
 
 def property_of(judged: str) -> str:
-    """The property that an invariant or a formula judges: C-KS-L1 of C_KS_L1; TypeOK stands for itself."""
+    """Return the property that an invariant or formula checks: C-KS-L1 for C_KS_L1; TypeOK maps to itself."""
     claim = judged.replace("_", "-")
     return PROPERTY_OF.get(judged, claim if claim in CLAIMS else judged)
 
 
 def counterpart(name: str) -> tuple[str, ...]:
-    """The invariants that judge a property or a claim, by name."""
+    """Return the names of the invariants that check a property or a paper's claim."""
     return INVARIANTS.get(name, (name.replace("-", "_"),))
 
 
 def require_specification(model: str, properties: Sequence[str | UserProperty], scenario: object | None = None) -> None:
-    """Raise UsageError where TLC cannot be asked: a user's own model or property, or a scenario."""
+    """Raise UsageError if TLC cannot check the problem: a user's own model or property, or a scenario."""
     if model not in MODULES:
         raise UsageError(
             f"{model} has no TLA+ specification in tla/, which has {', '.join(MODULES)}; use `precede check {model}`"
@@ -64,14 +65,14 @@ def require_specification(model: str, properties: Sequence[str | UserProperty], 
 
 
 def stated(model: str) -> list[str]:
-    """The properties and claims that the specification of the model states."""
+    """Return the properties and claims that the model's specification defines."""
     known = definitions(MODULES[model])
     claims = sorted(name.replace("_", "-") for name in known if name.replace("_", "-") in CLAIMS)
     return [*(name for name, invariants in INVARIANTS.items() if known.issuperset(invariants)), *claims]
 
 
 def invariants_of(model: str, properties: Sequence[str | UserProperty]) -> tuple[str, ...]:
-    """The invariants that judge `properties` of the model, TypeOK first; none for what is not applicable to it."""
+    """Return the invariants that check `properties`, TypeOK first. Skip those that the specification lacks."""
     known = definitions(MODULES[model])
     names = [name_of(name) for name in properties]
     wanted = [invariant for name in names for invariant in counterpart(name) if invariant in known]
@@ -92,9 +93,9 @@ def configuration(
     temporal: Sequence[str] = (),
     symmetry: bool = False,
 ) -> str:
-    """The text of the .cfg file; of the readings and settings, those that the specification has.
+    """Return the text of the .cfg file. It sets only the readings and settings that the specification declares.
 
-    With `symmetry` the processes are model values, and states that differ in their names only are one.
+    With `symmetry` the processes are model values, and TLC identifies states that differ by a permutation of them.
     """
     names = [f"p{n}" if symmetry else str(n) for n in range(1, bounds.processes + 1)]
     constants = {
@@ -121,7 +122,7 @@ def configuration(
 
 
 def _value(value: Any, names: Sequence[str]) -> str:
-    """A number, or sets of processes, as TLC reads them."""
+    """Format a number, or a collection of process sets, in .cfg syntax."""
     if isinstance(value, int):
         return str(value)
     sets = (f"{{{', '.join(names[p - 1] for p in sorted(one))}}}" for one in value)
@@ -129,7 +130,7 @@ def _value(value: Any, names: Sequence[str]) -> str:
 
 
 def write_specification(folder: Path, model: str, cfg: str) -> None:
-    """Put the specification, the modules that it extends and its configuration into `folder`."""
+    """Write the specification, the modules that it extends and its configuration into `folder`."""
     for source in resources.files("precede.tla").iterdir():
         if source.name.endswith(".tla"):
             (folder / source.name).write_text(source.read_text(encoding="utf-8"), encoding="utf-8")

@@ -1,4 +1,4 @@
-"""How often the actions of a specification were taken, as TLC reports it with -coverage."""
+"""Parses TLC's -coverage report, which says how often each action of a specification was taken."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class ActionCount(NamedTuple):
 
 
 class Reported(NamedTuple):
-    """One line of TLC's: an action, or a part of it, with the states first reached by it and the times it was taken."""
+    """One line of the report: an action or a disjunct of it, the states it reached first, and its step count."""
 
     action: str
     distinct: int
@@ -35,7 +35,7 @@ class Reported(NamedTuple):
 
 
 def reported(text: str) -> Reported | None:
-    """What a message of TLC says of one action, or of the initial predicate."""
+    """Parse TLC's coverage message for one action or the initial predicate; None for any other message."""
     found = REPORT.search(text)
     if found is None:
         return None
@@ -48,10 +48,10 @@ def reported(text: str) -> Reported | None:
 
 
 def action_counts(reports: Iterable[Reported], *, counts_states: bool, counts_steps: bool) -> tuple[ActionCount, ...]:
-    """The actions in TLC's order, the parts of one action together.
+    """Add up the entries of each action, in TLC's order.
 
-    A random simulation does not count states. Where fairness is checked, an action is evaluated to see whether it is
-    enabled as well, so that TLC's figure is not the number of steps.
+    A random simulation does not count states. When TLC checks fairness, it also evaluates an action to see whether it
+    is enabled, so its count is not the number of steps.
     """
     distinct: dict[str, int] = {}
     taken: dict[str, int] = {}
@@ -65,7 +65,7 @@ def action_counts(reports: Iterable[Reported], *, counts_states: bool, counts_st
 
 
 def _part(lines: Sequence[str], line: int, column: int, last_line: int, last_column: int) -> str:
-    """The text between two places of a module, the last one included."""
+    """Return the text between two source locations of a module, the last one included."""
     part = list(lines[line - 1 : last_line])
     if part:
         part[-1] = part[-1][:last_column]
@@ -74,13 +74,13 @@ def _part(lines: Sequence[str], line: int, column: int, last_line: int, last_col
 
 
 def _definition(lines: Sequence[str]) -> str:
-    """What the definition at the first of these lines says, up to an empty line."""
+    """Return the body of the definition that starts on the first of these lines, up to an empty line."""
     body = " ".join(takewhile(str.strip, lines))
     return body.partition("==")[2]
 
 
 def _applied(text: str) -> str | None:
-    r"""The operator that is applied, where that is all there is: Take for "\E packet \in network : Take(packet)"."""
+    """Return the operator if the text is one application under existential quantifiers; else None."""
     text = " ".join(text.split()).removeprefix("\\/ ")
     while quantifier := QUANTIFIER.match(text):
         text = text[quantifier.end() :].strip()

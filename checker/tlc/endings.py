@@ -16,9 +16,9 @@ OLD_JAVA = "UnsupportedClassVersionError"
 
 
 def why_incomplete(run: Child) -> str:
-    """Why a run that did not finish is incomplete.
+    """Return why TLC did not finish, if it was stopped or ran out of memory.
 
-    Raises SpecificationError, ConfigurationError, ModelError or EnvironmentProblem where it is an error.
+    For any other cause, raise SpecificationError, ConfigurationError, ModelError or EnvironmentProblem.
     """
     if run.stopped:
         return run.stopped
@@ -56,7 +56,7 @@ def _parse_error(free_text: Sequence[str]) -> str:
 
 
 def _lines(text: str) -> list[str]:
-    """The lines of standard error without Java's remarks on its options."""
+    """Return the non-empty lines of standard error, without Java's remarks on its options."""
     return [line.strip() for line in text.splitlines() if line.strip() and not line.startswith("Picked up ")]
 
 

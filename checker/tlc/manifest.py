@@ -1,8 +1,8 @@
-"""The manifest: every run of TLC that comes with the specifications, and what it must find (`tla/manifest.toml`).
+"""Reads `tla/manifest.toml`, which lists the TLC runs that ship with the specifications and their expected results.
 
-Each run has a configuration in `tla/`, so that TLC alone can be told to do it. A run says the model, its readings and
-parameters, the bounds, what is checked, and what is expected: the verdict with the counts of states and transitions and
-the depth, or the property that is violated with the length of a shortest counterexample.
+An entry gives the model, its readings and parameters, the bounds, the properties, and the expectation: the verdict with
+the counts of states and transitions and the depth, or the violated property with the length of a shortest
+counterexample. Running this module writes a .cfg file for each entry into `tla/`, for use with TLC alone.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from .configuration import configuration, invariants_of
 from .declared import MODULES
 
 SIZES = ("small", "large", "fails")
-"""What runs there are: one of a few seconds for each specification, larger ones, and those that must fail."""
+"""The categories of runs: one of a few seconds for each specification, larger ones, and those that must fail."""
 
 KEYS = {
     "name", "model", "size", "readings", "set", "processes", "sends", "sends_per_process", "dests", "groups",
@@ -32,7 +32,7 @@ KEYS = {
 
 @dataclass(frozen=True)
 class ListedRun:
-    """One run of the manifest; what it is expected to find is None where it is not told."""
+    """One TLC run of the manifest. An expected value that the manifest omits is None."""
 
     name: str
     size: str
@@ -51,12 +51,12 @@ class ListedRun:
 
     @property
     def module(self) -> str:
-        """The specification."""
+        """The name of the specification's module."""
         return MODULES[self.model]
 
     @property
     def path(self) -> str:
-        """The configuration, from the folder of the specifications: the small one has the name of its module."""
+        """The path of the .cfg file, relative to `tla/`. A small run's file has the name of its module."""
         return f"{self.name}.cfg" if self.size == "small" else f"configurations/{self.name}.cfg"
 
     @property
@@ -66,7 +66,7 @@ class ListedRun:
 
     @property
     def configuration(self) -> str:
-        """The text of the configuration."""
+        """The text of the .cfg file."""
         loaded = self.loaded
         invariants = invariants_of(self.model, self.properties)
         text = configuration(
@@ -77,7 +77,7 @@ class ListedRun:
 
     @property
     def expectation(self) -> str:
-        """What TLC must find, in words; TLC counts the initial state as generated, and depth in states."""
+        """The expected result in words. TLC counts the initial state as generated, and the depth in states."""
         if self.verdict == "violated":
             return f"{self.violated} is violated; a shortest counterexample has {self.length} steps"
         return (
@@ -88,7 +88,7 @@ class ListedRun:
 
 @cache
 def manifest() -> tuple[ListedRun, ...]:
-    """The runs, in their order. Raises SpecificationError where the file is not as it must be."""
+    """Return the entries in order. Raises SpecificationError if the file is malformed."""
     text = (resources.files("precede.tla") / "manifest.toml").read_text(encoding="utf-8")
     return tuple(_listed(entry) for entry in tomllib.loads(text)["run"])
 

@@ -1,19 +1,18 @@
-"""Our states as the values of the specification's variables, so that the two can be compared one by one.
+"""Maps precede's global states to values of the specification's variables, so that the two can be compared.
 
-The image of a global state has
-
+A mapped state has these variables:
     past       <<past of process 1, ...>>; a past is [sent |-> {[msg, past]}, delivered |-> {<<<<sender, number>>, d>>}]
-    events     where the order is semantic: <<events of process 1, ...>>, each a sequence of [kind, msg, dependsOn],
-               of an internal event [kind, dependsOn]; those of a past are the first of its process's own
-    network    for a direct model {[to, msg, control, past]}; else network[i][j], what is in transit from i to j: a
-               sequence where channels are queues, else a set; of packets [from, to, msg, control, past] and of
+    events     if the order is semantic: <<events of process 1, ...>>, each a sequence of [kind, msg, dependsOn],
+               or [kind, dependsOn] for an internal event; a past's events are a prefix of its process's events
+    network    for a direct model {[to, msg, control, past]}; else network[i][j], the packets in transit from i to j:
+               a sequence if channels are queues, else a set; packets are [from, to, msg, control, past], and
                signals [from, to, control]
-    held       for a model that is not direct: <<{[msg, past]}, ...>>, what has arrived and is not delivered
+    held       for a model that is not direct: <<{[msg, past]}, ...>>, the messages received and not delivered
 
-and one variable for each field of the model state, a tuple over the processes. Values go over as they are: a named
-tuple becomes a record, a message [sender, number, dests]. Where the specification says it differently, the `Shape` of
-the model (package `images`) tells how. What the specifications do not have is left out: the process's own id, which is
-the first field of a model state, and for a direct model the sender of a packet, which is that of its message.
+It also has one variable for each field of the model state, a tuple over the processes. A named tuple becomes a record,
+and a message [sender, number, dests], unless the model's `StateMapping` says otherwise. The specifications omit the
+process's own id (the first field of a model state) and, for a direct model (one without buffers, relays or signals),
+the sender of a packet, which is that of its message.
 """
 
 from __future__ import annotations
@@ -37,11 +36,11 @@ from .shape import value_of as value_of
 from .values import Function, Value, record
 
 QUEUES = ("fifo", "fifo-delivery", "fifo-arrival")
-"""The channels on which what is in transit has an order, for models that are not direct."""
+"""The channel types that keep packets in order, for models that are not direct."""
 
 
 def image_of(model: str, state: WholeState, channel: str = "unordered") -> Image:
-    """The values of all variables of the specification of `model` in the global state."""
+    """Return the values of all variables of the specification of `model` in this global state."""
     shape, count = shape_of(model), len(state.locals)
     images = [shape.variables(local) for local, *_ in state.locals]
     variables = {
@@ -57,20 +56,20 @@ def image_of(model: str, state: WholeState, channel: str = "unordered") -> Image
 
 
 def shape_of(model: str) -> Shape:
-    """How the specification of `model` says it."""
+    """Return the state mapping of `model`, or the default one."""
 
     return SHAPES.get(model, Shape())
 
 
 @lru_cache(maxsize=100_000)
 def past_value(past: Past) -> Function:
-    """A past as the specification has it."""
+    """Map a causal past to its TLA+ record."""
     return record(sent=frozenset(sent_value(sent) for sent in past.sent), delivered=past.delivered)
 
 
 @lru_cache(maxsize=100_000)
 def sent_value(sent: Sent) -> Function:
-    """A sent message with the past before its send."""
+    """Map a sent message, with the past before its send, to its TLA+ record."""
     return record(msg=message_value(sent.message), past=past_value(sent.past))
 
 

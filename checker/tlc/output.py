@@ -1,7 +1,7 @@
-"""What TLC prints with -tool: numbered messages between @!@!@STARTMSG and @!@!@ENDMSG lines, among free text.
+"""Parses TLC's output in -tool mode: numbered messages between @!@!@STARTMSG and @!@!@ENDMSG lines, among free text.
 
-The numbers are those of TLC's class tlc2.output.EC; they are the same in 2.15 and in the newer 2.16 to 2.19. What the
-newer ones say besides is taken where they say it: the names of violated temporal formulas.
+The message codes are those of TLC's class tlc2.output.EC; they are the same in versions 2.15 to 2.19. If a newer
+version also names the violated temporal formulas, the parser uses these names.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ VIOLATIONS = {
     STEP_VIOLATED: ("step", re.compile(r"Action property (.+) is violated")),
     LIVENESS_VIOLATED: ("liveness", re.compile(r"Temporal propert(?:y|ies) ?(.*) w(?:as|ere) violated")),
 }
-"""The kind of each violation, and how its message names what is violated."""
+"""The kind of each violation message, and the pattern that extracts the violated formula's name."""
 
 COUNTS = re.compile(
     r"([\d,]+) states generated.*?(-?[\d,]+) distinct states found.*?(-?[\d,]+) states left on queue", re.DOTALL
@@ -54,13 +54,13 @@ STATE_HEAD = re.compile(r"\s*\d+: .*\n?")
 
 @dataclass
 class TlcOutput:
-    """What TLC has said so far, fed line by line.
+    """TLC's output so far, parsed line by line. A value that TLC has not reported is None.
 
     `generated` counts states with repetitions, initial ones included; `depth` counts states, the initial one included:
-    both are TLC's own figures. `violated` is what TLC calls the violated formula (empty: it has no name for it), and
-    `kind` is invariant, step (a formula about single steps) or liveness. `trace` holds the states of the
-    counterexample; `back_to` is the number, from 1, of the one that its last step returns to, and `stutters` says that
-    it stays in its last state for ever. `coverage` is that of the last report. None: not said.
+    both are TLC's own figures. `violated` is TLC's name for the violated formula (empty if it has none), and `kind` is
+    invariant, step (an action property) or liveness. `trace` holds the states of the counterexample; `back_to` is the
+    number, from 1, of the state that its last step returns to, and `stutters` says that it stays in its last state for
+    ever. `coverage` is from the last report.
     """
 
     version: str | None = None
@@ -87,7 +87,7 @@ class TlcOutput:
     _lines: list[str] = field(default_factory=list)
 
     def feed(self, line: str) -> None:
-        """Take one line."""
+        """Parse one line of output."""
         if start := START.fullmatch(line.strip()):
             self._number, self._severity, self._lines = int(start[1]), int(start[2]), []
         elif END.fullmatch(line.strip()):
@@ -160,7 +160,7 @@ class TlcOutput:
 
 
 def _count(text: str) -> int | None:
-    """A number with or without commas; -1 is no count."""
+    """Parse a number with or without commas; return None for TLC's -1, which means unknown."""
     return None if text.startswith("-") else int(text.replace(",", ""))
 
 

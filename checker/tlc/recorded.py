@@ -1,9 +1,9 @@
-"""The states of one run, written for TLC so that the text grows no faster than the run.
+"""Encodes the states of one run as TLA+ text whose size grows no faster than the run, for trace validation.
 
-A past holds messages, each with the past before its own send, and so on: written out, it doubles with every send. In
-one run a message has one past, so here a past names its messages only. `FLAT` says so in TLA+, and `substitutions`
-puts it in the place of the specification's own operators. Each large value is written once, under a name; a set that
-differs little from one before it is written as that difference.
+A causal past holds messages, each with the past before its own send, and so on: written out, it doubles with every
+send. In one run a message has only one past, so a *flat* past just lists its messages. `FLAT_OPERATORS` redefines the
+specification's operators for flat pasts. Each large value is written once, as a named definition; a set that differs
+little from a recent one is written as that difference.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ from .schedule import whole_state
 from .values import Function, Value, show
 
 LONGEST_INLINE = 60
-"""Characters of a value that is written where it stands."""
+"""A value with more characters than this gets a definition of its own."""
 REMEMBERED = 24
-"""Sets of which the next one may be a small change."""
+"""The number of recent sets that are tried as the base of a difference."""
 SMALL_SET = 4
 
 FLAT = """{0}LeftOut == [sent |-> {{[msg |-> [sender |-> "left out", number |-> "left out", dests |-> "left out"],
@@ -51,8 +51,8 @@ FLAT = """{0}LeftOut == [sent |-> {{[msg |-> [sender |-> "left out", number |-> 
 {0}CausalOrder ==
     \\A d \\in Procs : \\A s \\in past[d].sent :
         <<Id(s.msg), d>> \\in past[d].delivered => AddressedTo({0}PastOf(s), d) \\subseteq DeliveredAt(past[d], d)"""
-"""The operators on pasts that name their messages only; {0} is what their names start with. A property that reads the
-past of a message in a past, and is not among them, makes TLC report an error: it never holds for want of a past."""
+"""TLA+ operators on flat pasts; {0} is the prefix of their names. Any other property that reads the nested past of a
+message makes TLC report an error, so it never holds merely because that past is missing."""
 OPERATORS = (
     "AfterSend", "AfterDelivery", "AfterDeliveries", "SentBefore", "IsPast", "Required", "CausalOrder",
 )  # fmt: skip
@@ -60,20 +60,20 @@ _LEFT_OUT: Any = Past(frozenset({Sent(Message(*cast(Any, ("left out",) * 3)), Pa
 
 
 def substitutions(model: str, prefix: str) -> str:
-    """The lines of a configuration that put `FLAT` in the place of what the specification of `model` defines."""
+    """Return the .cfg lines that replace the operators of the model's specification by `FLAT_OPERATORS`."""
     known = definitions(MODULES[model])
     return "\n".join(["CONSTANTS", *(f"    {name} <- {prefix}{name}" for name in OPERATORS if name in known), ""])
 
 
 class FlatRun:
-    """A run whose states are told with pasts that name their messages only."""
+    """A view of a run that maps its states to TLA+ values with flat pasts."""
 
     def __init__(self, run: Run) -> None:
         self._run = run
-        self._flat: dict[int, tuple[Past, Past]] = {}  # by identity: to compare two pasts can take for ever
+        self._flat: dict[int, tuple[Past, Past]] = {}  # by identity: comparing two pasts can take exponential time
 
     def image(self) -> Image:
-        """The state that the run has reached, as the specification of its model has it."""
+        """Return the run's current state as values of the specification's variables."""
         run, state = self._run, whole_state(self._run)
         locals_ = tuple(
             (own, self._of_past(past), frozenset(map(self._of_sent, held)), earlier)
@@ -83,7 +83,7 @@ class FlatRun:
         return image_of(run.calls.loaded.name, state._replace(locals=locals_, transit=transit), run.bounds.channel)
 
     def sends(self) -> Value:
-        """The messages sent so far, each with the past before its send."""
+        """Return the messages sent so far, each with the past before its send."""
         own = (sent for p, local in self._run.locals.items() for sent in local.past.sent if sent.message.sender == p)
         return frozenset(sent_value(self._of_sent(sent)) for sent in own)
 
@@ -102,18 +102,18 @@ def _named(message: Message) -> Sent:
 
 
 class Written:
-    """Values as TLA+ text. `text` gives that of a value, in which large parts are names that `lines` define."""
+    """Formats values as TLA+ text. Large parts become names, whose definitions accumulate in `lines`."""
 
     def __init__(self, prefix: str) -> None:
-        """`prefix` is what the names start with."""
+        """`prefix` starts the name of each definition."""
         self.lines: list[str] = []
         self._prefix = prefix
         self._names: dict[bytes, str] = {}
-        self._keys: dict[int, tuple[Value, bytes]] = {}  # the value is kept, so that its id stays its own
+        self._keys: dict[int, tuple[Value, bytes]] = {}  # holds the value, so that its id is not reused
         self._sets: deque[tuple[str, frozenset[str]]] = deque(maxlen=REMEMBERED)
 
     def text(self, value: Value) -> str:
-        """The value, short, or a name for it."""
+        """Return the text of a short value, or the name of a definition for a long one."""
         if not isinstance(value, tuple | frozenset | Function):
             return show(value)
         key = self._key(value)
@@ -143,7 +143,7 @@ class Written:
         return min([whole, *self._changes(parts)], key=len)
 
     def _changes(self, parts: list[str]) -> Iterator[str]:
-        """The set with these parts as a change of each set that was written lately."""
+        """Yield the set with these elements as a difference from each recently written set."""
         members = frozenset(parts)
         for name, before in self._sets:
             gone, come = sorted(before - members), [part for part in parts if part not in before]
@@ -151,13 +151,13 @@ class Written:
             yield f"{less} \\cup {{{', '.join(come)}}}" if come else less
 
     def _order(self, value: Value) -> tuple[int, object]:
-        """A fixed order: numbers, texts and what is compound."""
+        """Return a key for a fixed order: numbers, then strings, then compound values."""
         if isinstance(value, int):
             return 0, value
         return (1, value) if isinstance(value, str) else (2, self._key(value))
 
     def _key(self, value: Value) -> bytes:
-        """What tells a value from all others, 1 from TRUE too; made of the keys of its parts."""
+        """Return a hash that identifies a value, and tells 1 from TRUE; it is built from those of the parts."""
         if not isinstance(value, tuple | frozenset | Function):
             return _digest(type(value).__name__, [show(value).encode()])
         if id(value) not in self._keys:

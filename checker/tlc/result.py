@@ -1,4 +1,4 @@
-"""What TLC found, in the terms of precede."""
+"""The result of a TLC run, converted to precede's verdicts, counts and exit codes."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ LIVENESS = "EveryMessageIsDelivered"
 
 
 class Simulation(NamedTuple):
-    """Random runs instead of all: how many, of how many steps at most, and the seed that selects them."""
+    """Options for TLC's random simulation: the number of walks, their maximum length, and the seed."""
 
     walks: int
     depth: int = 100
@@ -26,12 +26,12 @@ class Simulation(NamedTuple):
 class TlcResult:
     """The outcome of one run of TLC.
 
-    `transitions` and `depth` count steps: TLC's states generated less the initial one, TLC's depth less one.
+    `transitions` and `depth` count steps: TLC's generated states minus the initial one, and TLC's depth minus one.
     `seconds` is wall-clock time from the start to the exit of Java. `violated` is the first invariant or temporal
-    formula that TLC saw fail, where its search ends; `trace` its counterexample, one dict of variables for each state;
-    where it goes on for ever, `loop` is the number of steps to the state that its last step returns to. With `symmetry`
-    states that differ in the names of processes only are counted once, and the processes in `trace` are
-    `values.Process`. Counts that TLC did not tell are None; those of a run that did not end are what it last told.
+    formula that failed, which ends TLC's search. `trace` is its counterexample, one dict of variables for each state;
+    for a lasso, `loop` is the number of steps before the cycle. With `symmetry`, states that differ by a permutation of
+    processes count once, and the processes in `trace` are `values.Process`. Counts that TLC did not report are None; an
+    unfinished run has the last reported ones.
     """
 
     model: str
@@ -55,7 +55,7 @@ class TlcResult:
     simulation: Simulation | None = None
     coverage: tuple[ActionCount, ...] | None = None
     judges_nothing: bool = False
-    """The whole bound was explored, and the verdict is incomplete because there was nothing to judge in its runs."""
+    """Whether the verdict is incomplete because the runs, although fully explored, exercised no property."""
 
     @property
     def complete(self) -> bool:
@@ -64,18 +64,18 @@ class TlcResult:
 
     @property
     def violated_property(self) -> str | None:
-        """The property that the violated invariant or formula judges; TypeOK stands for itself."""
+        """The property that the violated invariant or formula checks; TypeOK maps to itself."""
         return None if self.violated is None else property_of(self.violated)
 
     @property
     def trace_length(self) -> int | None:
-        """The number of steps of the counterexample, the one back to its loop included; None without one."""
+        """The number of steps of the counterexample, including the one that closes a lasso; None without one."""
         return len(self.trace) - 1 + (self.loop is not None) if self.trace else None
 
     @property
     def is_shortest(self) -> bool:
-        """Whether TLC promises that no counterexample is shorter: several workers and random walks do not, and the
-        search for what never happens looks at the states found so far, not one after the other."""
+        """Whether TLC guarantees a shortest counterexample. It does not with several workers, with random walks, or for
+        liveness, which it checks on all states found so far rather than level by level."""
         return self.workers == 1 and self.simulation is None and self.violated != LIVENESS
 
     @property
@@ -88,7 +88,7 @@ class TlcResult:
         return HOLDS if self.verdict == "holds" else INCOMPLETE
 
     def as_json(self) -> dict[str, Any]:
-        """The object under "tlc" in the JSON of `precede tlc`."""
+        """Return the object under "tlc" in the JSON of `precede tlc`."""
         return {
             "engine": "tlc",
             "version": self.version,

@@ -1,4 +1,5 @@
-"""One run of TLC, from the question to its result."""
+"""Runs TLC on a verification problem: writes its input, builds the command line, and converts its output to a
+result."""
 
 from __future__ import annotations
 
@@ -30,7 +31,7 @@ from .tools import find_jar, find_java, supports_parallel_liveness
 MEGABYTE = 2**20
 GRAPH = ("-dump", "dot,actionlabels", "graph.dot")
 COVERAGE = ("-coverage", "1")
-"""A report each minute, and one at the end."""
+"""The options for a coverage report each minute, and one at the end."""
 
 
 def run_tlc(
@@ -52,19 +53,19 @@ def run_tlc(
     simulate: Simulation | None = None,
     judge: bool = True,
 ) -> TlcResult:
-    """Let TLC check the specification of a built-in model.
+    """Check the specification of a built-in model with TLC.
 
-    `readings` holds all readings of the model, id -> letter, and `settings` its parameters that are set. `time_limit`
-    is in seconds, `memory` bounds Java's heap in bytes; at a limit, and at Ctrl-C, the result is incomplete. `dump`
-    receives every distinct state as TLC prints it, `graph` every transition in the language of Graphviz. `temporal`
-    names formulas of CausalWorkload to be checked as well; `symmetry` takes states that differ in the names of
-    processes only for one; `coverage` counts the steps of each action; `simulate` takes random walks instead of
-    exploring everything, and leaves the result incomplete unless one of them finds a violation. Without `judge` TLC
-    looks at no invariant, not even TypeOK, and so explores the whole bound. With `temporal`, a TLC as old as the
-    bundled one runs with one worker whatever `workers` says, because it can miss violations with more.
-    Raises UsageError (no specification, or none of these readings and bounds), EnvironmentProblem (Java, jar, TLC's
-    death, output that cannot be read), SpecificationError, ConfigurationError and ModelError (TLC refused or failed to
-    evaluate the specification).
+    `readings` maps every reading's id to its letter, and `settings` holds the parameters that are set. `time_limit` is
+    in seconds, and `memory` bounds Java's heap in bytes; after a limit or Ctrl-C the result is incomplete. The file
+    `dump` receives every distinct state, and `graph` every transition in Graphviz format. `temporal` names further
+    formulas of CausalWorkload to check; old versions of TLC, like the bundled one, then use one worker, because they
+    can miss violations with more. `symmetry` switches on symmetry reduction, and `coverage` counts the steps of each
+    action. `simulate` takes random walks, whose result is incomplete unless they find a violation. With `judge` false,
+    TLC checks no invariant, not even TypeOK, and so explores the whole bound.
+
+    Raises UsageError (no specification for this model, readings and bounds), EnvironmentProblem (Java or the jar is
+    missing, TLC crashed, unreadable output), and SpecificationError, ConfigurationError or ModelError (TLC rejected the
+    specification or failed to evaluate it).
     """
     require_specification(model, properties)
     require_counterpart(model, readings, bounds, settings)
@@ -126,18 +127,18 @@ def run_tlc(
 
 
 def temporal_of(model: str) -> tuple[str, ...]:
-    """The temporal formulas that the specification of the model can be asked: the refinement of the problem, which is
-    another one where the order is semantic, and liveness."""
+    """Return the temporal formulas that the model's specification defines: liveness, and the refinement of causal
+    multicast (or of semantic multicast, if the model's order is semantic)."""
     known = definitions(MODULES[model])
     asked = (SEMANTIC.get(name, name) for name in TEMPORAL) if class_of(model).semantic else TEMPORAL
     return tuple(name for name in asked if name in known)
 
 
 def violated_name(output: TlcOutput, temporal: Sequence[str]) -> str | None:
-    """The invariant or the formula of `temporal` that is violated.
+    """Return the name of the violated invariant or formula of `temporal`, or None.
 
-    TLC 2.15 names no liveness formula, and a formula about steps by its place: of the two that can be asked, liveness
-    says nothing about single steps, and the refinement nothing else.
+    TLC 2.15 names no liveness formula, and gives only the source location of an action property. The kind of violation
+    still identifies the formula: only the refinement constrains single steps, and it constrains nothing else.
     """
     if output.kind in (None, "invariant"):
         return output.violated
@@ -147,12 +148,12 @@ def violated_name(output: TlcOutput, temporal: Sequence[str]) -> str | None:
 
 
 def counted(output: TlcOutput, simulate: Simulation | None, temporal: Sequence[str]) -> tuple[ActionCount, ...]:
-    """The actions as TLC last reported them."""
+    """Return the action counts of TLC's last coverage report."""
     return action_counts(output.coverage, counts_states=simulate is None, counts_steps=LIVENESS not in temporal)
 
 
 def simulating(simulate: Simulation) -> list[str]:
-    """The options of TLC for random walks."""
+    """Return TLC's command-line options for random walks."""
     return [
         "-simulate", f"num={simulate.walks}", "-depth", str(simulate.depth), "-seed", str(simulate.seed),
     ]  # fmt: skip
@@ -168,8 +169,8 @@ def tlc_command(
     dump: bool,
     options: Sequence[str] = (),
 ) -> list[str]:
-    """The command line of TLC. English, since its figures are read; temporary files in `folder`, so that runs at the
-    same time do not meet; no deadlock check, since a finished run is none; no checkpoints."""
+    """Build TLC's command line: English, so that its numbers can be parsed; temporary files in `folder`, so that
+    concurrent runs do not collide; no checkpoints; no deadlock check, since every bounded run ends."""
     heap = [] if memory is None else [f"-Xmx{max(16, memory // MEGABYTE)}m"]
     return [
         java,

@@ -1,4 +1,4 @@
-"""TLC's counterexample as a schedule of ours, executed step by step and held against TLC's states."""
+"""Replays a TLC counterexample on the Python model: finds, step by step, the events that lead through TLC's states."""
 
 from __future__ import annotations
 
@@ -15,11 +15,10 @@ from .symmetry import namings
 
 
 def schedule_of(calls: ModelCalls, bounds: Bounds, trace: Sequence[Image], loop: int | None = None) -> Schedule:
-    """The schedule whose states are those of TLC's `trace`, initial state first; with `loop` one more step, back to the
-    state after so many steps.
+    """Return the schedule that passes through the states of TLC's `trace`, which starts with the initial state.
 
-    Where TLC took processes for interchangeable, a run that differs in their names only. Raises SpecificationError
-    where a step of TLC is no step of the Python model.
+    With `loop`, one more step returns to `trace[loop]`. Under symmetry reduction the states match up to a permutation
+    of processes. Raises SpecificationError if the Python model cannot take one of TLC's steps.
     """
     run = Run(calls, bounds)
     if image_of_run(run) not in namings(trace[0]):
@@ -32,7 +31,7 @@ def schedule_of(calls: ModelCalls, bounds: Bounds, trace: Sequence[Image], loop:
 
 
 def followed(calls: ModelCalls, bounds: Bounds, trace: Sequence[Image]) -> Schedule:
-    """The steps of the Python model through the states of `trace`, as far as it has them; the first is the initial."""
+    """Return the schedule for the longest prefix of `trace` that the Python model can follow."""
     run = Run(calls, bounds)
     events: list[Event] = []
     try:
@@ -45,7 +44,7 @@ def followed(calls: ModelCalls, bounds: Bounds, trace: Sequence[Image]) -> Sched
 
 
 def _step_to(run: Run, wanted: Image, number: int) -> tuple[Event, Run]:
-    """The first step that leads to a state, and the run with it; a state has all that matters for what follows."""
+    """Return the first event that leads to `target`, and the run after it. Any such event will do."""
     images = list(namings(wanted))
     for event in run.enabled():
         after = run.branch()
@@ -65,7 +64,7 @@ def image_of_run(run: Run) -> Image:
 
 
 def whole_state(run: Run) -> WholeState:
-    """The global state that a run has reached."""
+    """Return the global state that a run has reached."""
     locals_ = tuple((local.state, local.past, local.held, local.earlier) for local in run.locals.values())
     transit = tuple(Transit(t.packet, t.sent) for t in run.in_transit.values())
     return WholeState(locals_, transit, tuple(run.faults.values()))

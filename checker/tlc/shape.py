@@ -1,4 +1,4 @@
-"""How a specification names and shapes the values of its model."""
+"""`StateMapping`, which converts a model's states and packets to TLA+ values, and the default conversions."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ from precede.models import Message
 from .values import Function, Value, record
 
 Image = dict[str, Value]
-"""The variables of the specification, name -> value."""
+"""A TLA+ state: the value of each variable, by name."""
 
 
 def named_parts(value: Any) -> dict[str, Any]:
-    """The fields of a named tuple or of a dataclass by name; none of anything else."""
+    """Return the fields of a named tuple or a dataclass by name; an empty dict for any other value."""
     names = [one.name for one in fields(value)] if is_dataclass(value) else getattr(value, "_fields", ())
     return {name: getattr(value, name) for name in names}
 
 
 def value_of(value: Any) -> Value:
-    """A value of a model as TLA+ has it: named tuples are records, None is "none"."""
+    """Convert a Python value to a TLA+ value: named tuples become records, and None becomes "none"."""
     if value is None:
         return "none"
     if isinstance(value, Enum) and not isinstance(value, int | str):
@@ -39,22 +39,22 @@ def value_of(value: Any) -> Value:
 
 
 def fields_of(state: Any) -> Image:
-    """The fields of a model state but the first, which is the process's own id."""
+    """Convert the fields of a model state, except the first, which is the process's own id."""
     return {name: value_of(part) for name, part in zip(state._fields[1:], state[1:], strict=True)}
 
 
 def as_it_is(control: Any, processes: int) -> Value:
-    """Control information as it is."""
+    """Convert control information with the default rules of `map_value`."""
     return value_of(control)
 
 
 @dataclass(frozen=True)
 class Shape:
-    """How the specification of a model says what the model says.
+    """The correspondence between a Python model and its TLA+ specification.
 
-    `variables` gives the variables of one process from its model state; `control` and `signal` the control information
-    of a packet of a message and of a signal, from it and the number of processes. `actions` names what the
-    specification calls its actions, where not Send, Receive, ReceiveSignal, Internal and Joint.
+    `variables` maps a model state to the variables of one process. `control` and `signal` map the control information
+    of a packet and of a signal, given the number of processes. `actions` has the specification's names for actions that
+    it does not call Send, Receive, ReceiveSignal, Internal and Joint.
     """
 
     variables: Callable[[Any], Image] = fields_of
@@ -64,5 +64,5 @@ class Shape:
 
 
 def message_value(message: Message) -> Function:
-    """A message as the specification has it."""
+    """Convert a message to its TLA+ record."""
     return record(sender=message.sender, number=message.number, dests=message.dests)

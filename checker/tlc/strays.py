@@ -14,22 +14,22 @@ from .transitions import Numbers, Transition, changes, steps_of_precede, steps_o
 
 
 def run_of_precede(calls: ModelCalls, bounds: Bounds, strays: frozenset[FrozenImage]) -> tuple[str, ...]:
-    """The steps of the Python model to the nearest of `strays`, a text for each; none where it is the initial state."""
+    """Describe each step of the Python model to the nearest of `targets`; empty if that is the initial state."""
     number = Numbers()
     return _in_words(calls, bounds, _nearest(steps_of_precede(calls, bounds, number), number, strays), number)
 
 
 def run_of_tlc(calls: ModelCalls, bounds: Bounds, strays: frozenset[FrozenImage], graph: Path) -> tuple[str, ...]:
-    """The steps of the specification to the nearest of `strays`, by the graph that TLC wrote with one worker.
+    """Describe each step of the specification to the nearest of `targets`, using TLC's one-worker `graph`.
 
-    Raises EnvironmentProblem where `graph` is no such file.
+    Raises EnvironmentProblem if `graph` is unreadable.
     """
     number = Numbers()
     return _in_words(calls, bounds, _nearest(steps_of_tlc(graph, number), number, strays), number)
 
 
 def _nearest(steps: Iterable[Transition], number: Numbers, strays: frozenset[FrozenImage]) -> list[Transition]:
-    """The steps from the initial state, number 0, to the nearest stray. Both list the steps from near states first."""
+    """Return the steps from the initial state (number 0) to the nearest target. `steps` must be breadth-first."""
     first: dict[int, Transition] = {}
     """The first step to each state."""
     for step in steps:
@@ -47,8 +47,8 @@ def _nearest(steps: Iterable[Transition], number: Numbers, strays: frozenset[Fro
 
 
 def _in_words(calls: ModelCalls, bounds: Bounds, path: list[Transition], number: Numbers) -> tuple[str, ...]:
-    """The steps as the Python model takes them, as far as it does; the last one with what it changes, of the pasts only
-    where nothing else changes."""
+    """Describe the steps, as the Python model takes them as far as it can. The last one lists the changed variables;
+    `past` appears only if nothing else changes."""
     if not path:
         return ()
     images = [dict(number.states[0]), *(dict(number.states[step.after]) for step in path)]

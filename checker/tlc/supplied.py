@@ -1,4 +1,4 @@
-"""Specifications that are not in tla/: one that a user wrote, or one that was generated from a model."""
+"""Loads TLA+ specifications from outside tla/, written by a user or generated from a model, and activates them."""
 
 from __future__ import annotations
 
@@ -30,15 +30,15 @@ RESERVED = re.compile(
 
 
 def variable_name(field: str) -> str:
-    """The variable for a field of a model's state: its name, with an underscore where TLA+ or a module uses that."""
+    """Return the TLA+ variable for a field of a model state: its name, plus an underscore if that is taken."""
     name = re.sub(r"\W", lambda letter: f"u{ord(letter[0]):x}", field, flags=re.ASCII)
     return f"{name}_" if RESERVED.fullmatch(name) or name in declared.definitions("CausalSystem") else name
 
 
 def read_modules(path: Path) -> dict[str, str]:
-    """The module in a file, and those beside it that it imports, by name; the first is that of the file.
+    """Read the module in a file, then the modules beside it that it imports; return their sources by name.
 
-    Raises EnvironmentProblem where a file cannot be read, and SpecificationError where it has no module.
+    Raises EnvironmentProblem if a file cannot be read, and SpecificationError if it contains no module.
     """
     found: dict[str, str] = {}
     files = [path]
@@ -59,10 +59,10 @@ def _listed(pattern: re.Pattern[str], text: str) -> list[str]:
 
 @contextmanager
 def specified_by(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterator[None]:
-    """A context in which the first of these modules, name -> text, is the model's specification for this whole room.
+    """Make the first of `modules` (name -> source) the model's specification for this package, within the context.
 
-    A field of the model's state is compared with the variable of its name, where there is one; a state without named
-    fields with the variable `state`. Raises SpecificationError where the module lacks what every question needs.
+    A field of the model's state maps to the variable of the same name, if any; a state without named fields maps to the
+    variable `state`. Raises SpecificationError if the module lacks a required base module or definition.
     """
     model, name = loaded.name, next(iter(modules))
     variables = {variable for text in modules.values() for variable in _listed(VARIABLES, text)}

@@ -1,7 +1,7 @@
-"""Processes whose names do not matter: states that differ in them only are one for TLC.
+"""Symmetry reduction in TLC: checks that a specification allows it, and compares the reduced states with precede's.
 
-TLC is then given model values for the processes, and what it prints tells a process from a number. Our states do not,
-so they are not reduced: TLC's states are renamed in all ways, and what comes out are to be our states, one by one.
+The processes become TLA+ model values, so TLC's output distinguishes a process from a number. precede's states do not,
+so they stay unreduced: all permutations of TLC's states together must equal precede's states.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from .values import Function, Process, Value, function
 
 
 def namings(image: Image) -> Iterator[Image]:
-    """The state with its processes numbered in every way, p1 as 1 and so on first; itself where they are numbers."""
+    """Yield the state under every numbering of its model values, p1 = 1, ... first; or itself if it has none."""
     if not isinstance(image["past"], Function):
         yield image
         return
@@ -32,7 +32,7 @@ def _namings(processes: int) -> tuple[Callable[[Value], Value], ...]:
 
 
 def _naming(numbers: Sequence[int]) -> Callable[[Value], Value]:
-    """What puts numbers[0] for p1, and so on, and a tuple for a function on 1..n."""
+    """Return a function that replaces p1 by `numbers[0]`, and so on, and functions on 1..n by tuples."""
 
     @lru_cache(maxsize=100_000)
     def named(value: Value) -> Value:
@@ -48,7 +48,7 @@ def _naming(numbers: Sequence[int]) -> Callable[[Value], Value]:
 
 
 def compare_orbits(model: str, ours: Iterable[WholeState], dump: Path, channel: str = "unordered") -> StateSets:
-    """Compare the states of ours with those that TLC's, in a dump, stand for: renamed in every way, as sets."""
+    """Compare precede's states with all permutations of the states in TLC's dump file, as sets."""
     kept = 0
     orbits: set[frozenset[FrozenImage]] = set()
     for image in read_dump(dump):

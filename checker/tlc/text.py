@@ -1,4 +1,4 @@
-"""TLC's result as readable text, alone and beside that of precede."""
+"""Formats TLC's result for the terminal, alone and beside precede's result."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from .values import show
 
 
 def remark_lines(theirs: TlcResult) -> list[Text]:
-    """What the figures are of, where it is not the usual, and the coverage."""
+    """Format the notes on temporal formulas and symmetry reduction, and the coverage table."""
     lines = []
     if theirs.temporal:
         lines.append(Text(f"temporal formulas that TLC judged as well: {', '.join(theirs.temporal)}"))
@@ -26,7 +26,7 @@ def remark_lines(theirs: TlcResult) -> list[Text]:
 
 
 def coverage_lines(theirs: TlcResult) -> list[Text]:
-    """How often the actions were taken, and those that never were."""
+    """Format how often each action was taken, and list the actions that never were."""
     counts: tuple[ActionCount, ...] = theirs.coverage or ()
     so_far = "" if theirs.verdict == "holds" else " so far"
     if not counts:
@@ -44,7 +44,7 @@ def coverage_lines(theirs: TlcResult) -> list[Text]:
 
 
 def simulation_lines(theirs: TlcResult, again: str | None) -> list[Text]:
-    """The outcome of random walks; `again` says whether the violation is there when the Python model does the same."""
+    """Format the outcome of random walks. `replay` is a key of `REPLAY_MESSAGES`, or None without a replay."""
     assert theirs.simulation is not None
     walks, depth, seed = theirs.simulation
     readings = " ".join(f"{id}{letter}" for id, letter in theirs.readings.items())
@@ -83,7 +83,7 @@ def _times(count: ActionCount, name: str) -> str:
 
 
 def comparison_lines(ours: Result, theirs: TlcResult, sets: StateSets | None = None) -> list[Text]:
-    """Our result and TLC's side by side, and where they differ."""
+    """Format precede's result and TLC's side by side, and mark their differences."""
 
     rows = [["", "precede", "TLC", ""]]
     for row in compare(ours, theirs):
@@ -108,7 +108,7 @@ def comparison_lines(ours: Result, theirs: TlcResult, sets: StateSets | None = N
 
 
 def state_set_lines(sets: StateSets) -> list[Text]:
-    """How the two sets of states compare, with the first few states that are in one only."""
+    """Format the comparison of the two state sets, with the first few states that are in only one."""
 
     verdict = "the same states, one by one" if sets.equal else "the sets of states differ"
     counts = f"{sets.common:,} in both, {sets.only_ours:,} only in precede, {sets.only_tlc:,} only in TLC"

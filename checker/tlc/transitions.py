@@ -35,14 +35,14 @@ class Transition(NamedTuple):
 
 
 class Numbers:
-    """A number for each state, the same for both relations."""
+    """Assigns consecutive numbers to states; both relations share one numbering."""
 
     def __init__(self) -> None:
         self.numbers: dict[State, int] = {}
         self.states: list[State] = []
 
     def __call__(self, image: Image) -> int:
-        """The number of a state, the next one if it is new."""
+        """Return the number of a state, assigning the next one if the state is new."""
         state = frozenset(image.items())
         if state not in self.numbers:
             self.numbers[state] = len(self.states)
@@ -51,7 +51,7 @@ class Numbers:
 
 
 def steps_of_precede(calls: ModelCalls, bounds: Bounds, number: Numbers) -> Iterator[Transition]:
-    """The engine's transitions, those from states near the initial one first."""
+    """Yield precede's transitions in breadth-first order."""
     model, actions = calls.loaded.name, shape_of(calls.loaded.name).actions
     for before, happens, after in labelled_transitions(calls, bounds):
         first = number(image_of(model, before, bounds.channel))
@@ -59,7 +59,7 @@ def steps_of_precede(calls: ModelCalls, bounds: Bounds, number: Numbers) -> Iter
 
 
 def steps_of_tlc(graph: Path, number: Numbers) -> Iterator[Transition]:
-    """TLC's transitions, in the order of its graph. Raises EnvironmentProblem where that is no such file."""
+    """Yield the transitions in TLC's `graph` file, in order. Raises EnvironmentProblem if it is unreadable."""
     nodes: dict[str, int] = {}
     edges: list[tuple[str, str, str]] = []
     try:
@@ -82,5 +82,5 @@ def _unescaped(escape: re.Match[str]) -> str:
 
 
 def changes(before: Image, after: Image) -> str:
-    """The variables that a step changes, with their new values."""
+    """List the variables that a step changes, with their new values."""
     return "; ".join(f"{name} becomes {show(after[name])}" for name in sorted(after) if after[name] != before[name])

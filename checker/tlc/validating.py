@@ -1,5 +1,7 @@
-"""Does the specification allow a run of ours? TLC is given the run's states, one after the other, and takes only steps
-of the specification that lead from each to the next."""
+"""Trace validation: checks with TLC that the TLA+ specification allows a run of the Python model.
+
+A generated module lists the run's states, and lets TLC take only specification steps from each state to the next.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +35,8 @@ NO_STEPS = "the run has no steps, so there is nothing that the specification cou
 
 @dataclass(frozen=True)
 class Validation:
-    """What TLC says of a run: `refused` is the number of the first step that the specification does not allow (0: the
-    initial state), None where it allows all of them; `stopped` why TLC did not get that far."""
+    """TLC's verdict on a run. `refused` is the number of the first step that the specification does not allow (0: the
+    initial state), or None if it allows all. `stopped` is the reason if TLC ended early."""
 
     model: str
     steps: int
@@ -46,11 +48,11 @@ class Validation:
 
     @property
     def exit_code(self) -> int:
-        """0: allowed; 1: the specification and the model disagree; 3: TLC was stopped."""
+        """The exit code: 0 if the run is allowed, 1 if specification and model disagree, 3 if TLC was stopped."""
         return INCOMPLETE if self.stopped else HOLDS if self.refused is None else DISAGREE
 
     def as_json(self) -> dict[str, Any]:
-        """The versioned JSON object of `precede trace validate --json`."""
+        """Return the versioned JSON object of `precede trace validate --json`."""
         return VALIDATION.document(**asdict(self), exit_code=self.exit_code)
 
 
@@ -62,10 +64,10 @@ def validate(
     time_limit: float | None = None,
     on_progress: OnProgress | None = None,
 ) -> Validation:
-    """Let TLC check that the run of `schedule` is one of the specification of its model.
+    """Check with TLC that the model's specification allows the run of `schedule`.
 
-    Raises UsageError (no specification, or none of these readings and bounds), ImpossibleStep (the schedule is no run
-    of the Python model), and what `run_tlc` raises of Java and TLC.
+    Raises UsageError (no specification for this model, readings and bounds), ImpossibleStep (the Python model cannot
+    take the schedule), and the errors of `run_tlc` about Java and TLC.
     """
     model = calls.loaded.name
     require_specification(model, ())
@@ -99,15 +101,15 @@ def validate(
 
 
 def configuration_of_run(calls: ModelCalls, bounds: Bounds, prefix: str = MODULE) -> str:
-    """The configuration for a module of `following`."""
+    """Return the .cfg text for a module from `generate_trace_module`."""
     loaded = calls.loaded
     cfg = configuration(loaded.name, loaded.readings, bounds, ("TypeOK",), settings=loaded.settings)
     return cfg.replace("SPECIFICATION Spec", f"SPECIFICATION {prefix}Spec") + substitutions(loaded.name, prefix)
 
 
 def following(module: str, images: Sequence[Image], sends: Value, called: str = MODULE, prefix: str = MODULE) -> str:
-    """A module whose runs are the one with these states, as far as the specification allows it; its definitions start
-    with `prefix`. `images` and `sends` are those of `checker.tlc.recorded`."""
+    """Generate a module whose only behaviour follows `tla_states`, as far as the specification allows. Its definitions
+    start with `prefix`. `tla_states` and `sends` come from a `FlatRun`."""
     written = Written(prefix)
     states = [", ".join(f"{name} |-> {written.text(value)}" for name, value in image.items()) for image in images]
     listed = ",\n".join(f"    [{state}]" for state in states)
@@ -126,7 +128,7 @@ def following(module: str, images: Sequence[Image], sends: Value, called: str = 
 
 
 def _one_step(module: str, before: Image, sends: Value) -> str:
-    """A module that takes every step of the specification from one state."""
+    """Generate a module that takes every step of the specification from the state `before`."""
     written = Written(MODULE)
     values = " /\\ ".join(f"{name} = {written.text(value)}" for name, value in before.items())
     return _module(module, written, sends, "", values, f"{MODULE}Taken = 0 /\\ Next")
@@ -156,7 +158,7 @@ def _asked(
 
 
 def _followed(calls: ModelCalls, bounds: Bounds, schedule: Schedule) -> tuple[list[Image], Value, list[str]]:
-    """The states of the run, the initial one first; the messages sent; and what each step is called."""
+    """Return the run's states, the initial one first; the messages sent; and the label of each step."""
     run = Run(calls, bounds)
     flat = FlatRun(run)
     images, labels = [flat.image()], []
@@ -168,7 +170,7 @@ def _followed(calls: ModelCalls, bounds: Bounds, schedule: Schedule) -> tuple[li
 
 
 def _instead(folder: Path, model: str, sends: Value, before: Image, wanted: Image, time_limit: float | None) -> str:
-    """What the specification does where it does not do what is wanted."""
+    """Describe how the specification's closest step from `before` differs from the `expected` state."""
     cfg = folder / f"{MODULE}.cfg"
     cfg.write_text(cfg.read_text(encoding="utf-8").replace("INVARIANTS\n    TypeOK\n", ""))
     child = _asked(folder, _one_step(MODULES[model], before, sends), time_limit, None, dump=True)
@@ -183,7 +185,7 @@ def _instead(folder: Path, model: str, sends: Value, before: Image, wanted: Imag
 
 
 def _differences(theirs: Image, ours: Image) -> list[str]:
-    """Where two states differ, by variable and process."""
+    """List the differences between two states, by variable and process."""
     found = []
     for name in ours:
         if theirs[name] == ours[name]:

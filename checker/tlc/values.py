@@ -1,13 +1,12 @@
-"""TLA+ values as TLC prints them, read into Python values that can be compared and put into sets.
+"""Parses and formats TLA+ values as TLC prints them. The parsed values are comparable and hashable.
 
-TLC prints and Python value:
-
+TLC's syntax and the Python types:
     integer, TRUE/FALSE, "string"     int, bool, str
     <<a, b>>                          tuple: a function on 1..n
     {a, b}                            frozenset
     [f |-> a, g |-> b]                Function: a record is a function on strings
-    (x :> a @@ y :> b)                Function; a tuple where its domain is 1..n
-    p1                                Process: a model value, where processes are no numbers (symmetry)
+    (x :> a @@ y :> b)                Function; a tuple if its domain is 1..n
+    p1                                Process: a model value, used under symmetry reduction
 """
 
 from __future__ import annotations
@@ -29,12 +28,12 @@ ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "f": "\f"}
 
 @dataclass(frozen=True)
 class Function:
-    """A function that is no tuple: its pairs (argument, value)."""
+    """A TLA+ function whose domain is not 1..n, as its (argument, value) pairs."""
 
     pairs: frozenset[tuple[Value, Value]]
 
     def __getitem__(self, argument: Value) -> Value:
-        """The value at `argument`. Raises KeyError outside the domain."""
+        """Return the value at `argument`. Raises KeyError outside the domain."""
         for key, value in self.pairs:
             if key == argument:
                 return value
@@ -43,22 +42,22 @@ class Function:
 
 @dataclass(frozen=True)
 class Process:
-    """A process that is a model value, and so is told from a number."""
+    """A process as a TLA+ model value, which is distinct from every number."""
 
     number: int
 
 
 class NotAValue(ValueError):
-    """The text is no TLA+ value of the kinds that TLC prints for the specifications of this project."""
+    """The text is not a TLA+ value of a type that this project's specifications use."""
 
 
 def record(**fields: Value) -> Function:
-    """[name |-> value, ...]"""
+    """Return the TLA+ record [name |-> value, ...]."""
     return Function(frozenset(fields.items()))
 
 
 def function(pairs: Iterable[tuple[Value, Value]]) -> Value:
-    """The function with these pairs, in the form in which it is compared: a tuple where its domain is 1..n."""
+    """Return the TLA+ function with these pairs in canonical form: a tuple if its domain is 1..n."""
     distinct = frozenset(pairs)
     by_argument = dict(distinct)
     domain = range(1, len(by_argument) + 1)
@@ -68,7 +67,7 @@ def function(pairs: Iterable[tuple[Value, Value]]) -> Value:
 
 
 def parse(text: str) -> Value:
-    """The value that `text` prints. Raises NotAValue."""
+    """Parse the text of one value. Raises `TlaParseError`."""
     tokens = [*TOKEN.findall(text), END]
     try:
         value, place = _value(tokens, 0)
@@ -80,7 +79,7 @@ def parse(text: str) -> Value:
 
 
 def parse_state(text: str) -> dict[str, Value]:
-    r"""The variables of one printed state, "/\ name = value" for each. Raises NotAValue."""
+    """Parse a printed state, a conjunction of "name = value", into its variables. Raises `TlaParseError`."""
     parts = re.split(r"^/\\ (\w+) = ", text.strip(), flags=re.MULTILINE)
     if parts[0].strip():
         name, equals, value = text.strip().partition(" = ")
@@ -91,7 +90,7 @@ def parse_state(text: str) -> dict[str, Value]:
 
 
 def show(value: Value) -> str:
-    """The value in TLA+, its sets and records in a fixed order."""
+    """Format a value in TLA+ syntax, with sets and records in a fixed order."""
     if isinstance(value, bool):
         return "TRUE" if value else "FALSE"
     if isinstance(value, str):
@@ -110,7 +109,7 @@ def show(value: Value) -> str:
 
 
 def _value(tokens: list[str], place: int) -> tuple[Value, int]:
-    """The value that starts at `place`, and the place after it."""
+    """Parse the value that starts at token `index`; return it and the index after it."""
     token = tokens[place]
     if token == "{":
         items, place = _items(tokens, place + 1, "}")
@@ -138,7 +137,7 @@ def _value(tokens: list[str], place: int) -> tuple[Value, int]:
 
 
 def _items(tokens: list[str], place: int, end: str) -> tuple[list[Value], int]:
-    """The values up to `end`, separated by commas."""
+    """Parse comma-separated values up to the token `end`."""
     items: list[Value] = []
     while tokens[place] != end:
         if items:
@@ -151,7 +150,7 @@ def _items(tokens: list[str], place: int, end: str) -> tuple[list[Value], int]:
 def _pairs(
     tokens: list[str], place: int, arrow: str, separator: str, end: str
 ) -> tuple[list[tuple[Value, Value]], int]:
-    """The pairs up to `end`: fields of a record, or arguments and values of a function."""
+    """Parse the fields of a record, or the arguments and values of a function, up to the token `end`."""
     pairs: list[tuple[Value, Value]] = []
     while tokens[place] != end:
         if pairs:

@@ -1,8 +1,8 @@
 """Traces: one run, recorded so that it can be read, drawn, replayed and checked again years later.
 
-- A trace and how it is made: `data`, `recording`, `journeys`, `values`, `settings`.
-- Its file (`checker.formats.TRACE`): `file`, `document`, `reading`, `version1`, `fields`, `consistency`.
-- Printing and replaying it: `text`, `replay`, `comparing`.
+- The data and how it is recorded: `data`, `recording`, `lifetimes`, `values`, `settings`.
+- The JSON file: `file`, `parser`, `version1`, `fields`, `consistency`.
+- Printing and replay: `text`, `replay`, `step_diff`.
 
 The same run always gives the same bytes.
 """

@@ -1,4 +1,4 @@
-"""What differs between a recorded step and the same step executed again, in one line."""
+"""Compares a recorded step with its replay, and describes the first difference in one line."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from .values import Value, differences, printable, same, show
 
 
 def difference(old: TraceStep, new: TraceStep) -> str | None:
-    """What differs between a recorded and an executed step; None if nothing does."""
+    """Describe the first difference between a recorded and a replayed step; return None if they agree."""
     if new.message != old.message:
         return f"the message is {new.message}, in the trace {old.message}"
     if new.called != old.called:
@@ -39,7 +39,7 @@ def difference(old: TraceStep, new: TraceStep) -> str | None:
 
 
 def between(recorded: Value, now: Value) -> str:
-    """The differences between a recorded state and the replayed one."""
+    """Describe the differences between a recorded state and the replayed one."""
     changes = "; ".join(f"{printable(field)}: {change}" for field, change in differences(recorded, now))
     return f"from the trace to now, {changes}"
 
@@ -53,6 +53,6 @@ def _addresses(packets: Sequence[TracePacket]) -> str:
 
 
 def _copies(copies: Sequence[Delivery], step: TraceStep | None = None) -> str:
-    """Messages with their process, where it is not that of `step` alone."""
+    """Format messages with their processes. Omit the process if `step` has only one."""
     alone = step is not None and len(step.states) == 1
     return ", ".join(name(message) + ("" if alone else f" at {at}") for message, at in copies) or "nothing"

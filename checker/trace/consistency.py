@@ -11,7 +11,7 @@ from .values import printable
 
 
 def check_story(trace: Trace) -> None:
-    """Raises Wrong at the first step that does not fit what went before."""
+    """Raise `TraceFormatError` at the first step that contradicts the steps before it."""
     story = _Story(trace.bounds.processes)
     for number, step in enumerate(trace.steps, 1):
         try:
@@ -27,7 +27,7 @@ def check_story(trace: Trace) -> None:
 
 
 class _Story:
-    """The messages, packets in transit and crashed processes after the steps so far."""
+    """Tracks the sent messages, the packets in transit and the crashed processes along a trace."""
 
     def __init__(self, processes: int) -> None:
         self.all = range(1, processes + 1)
@@ -86,7 +86,7 @@ class _Story:
         self.sent[sender, self.count[sender]] = step.message.dests
 
     def _take(self, step: TraceStep) -> None:
-        """A packet is received, duplicated or lost: it must be the one that the event means."""
+        """Check that the packet which a step receives, duplicates or loses is the one that its event refers to."""
         event = step.event
         assert isinstance(event, ReceiveEvent | FaultEvent)
         packet = None if step.taken is None else self.in_transit.get(step.taken)

@@ -1,4 +1,4 @@
-"""A trace as data: the run's parameters, every step, every state, and what is wrong at its end."""
+"""The data classes of a trace: the run's parameters, every step, every state, and the violation."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ from .values import Value, stored_classes
 __all__ = ["MOST_STEPS", "Delivery", "Trace", "TracePacket", "TraceState", "TraceStep", "Violation", "Waiting", "name"]
 
 MOST_STEPS = 5000
-"""The longest trace. The causal pasts of a run grow with the square of its length."""
+"""The maximum length of a trace. The causal pasts of a run grow with the square of its length."""
 
 FROM_LOG = "precede audit"
-"""The `source` of an excerpt of a log."""
+"""The `source` of a trace that is an excerpt of an audited log."""
 
 Delivery = tuple[MessageId, int]
 """(message, process)."""
@@ -30,10 +30,10 @@ Delivery = tuple[MessageId, int]
 
 @dataclass(frozen=True)
 class TracePacket:
-    """A packet or, with `message` None, a signal that a step transmitted.
+    """A packet that a step transmitted, or a signal (control message) if `message` is None.
 
-    `number` counts those of the run from 1, in the order of transmission. `units` and `bytes` are its sizes, where the
-    model has them. `met`: the same step also received it, as in a rendezvous.
+    `number` counts the packets of the run from 1, in order of transmission. `units` and `bytes` are its sizes, if the
+    model defines them. `met` says that the same step also received it, as in a rendezvous.
     """
 
     number: int
@@ -47,7 +47,7 @@ class TracePacket:
 
 
 class Waiting(NamedTuple):
-    """A packet, by number, that its process does not take: the message, None for a signal, and the process."""
+    """A packet that its receiver refuses for now: its number, its message (None for a signal), and the receiver."""
 
     packet: int
     message: MessageId | None
@@ -56,7 +56,7 @@ class Waiting(NamedTuple):
 
 @dataclass(frozen=True)
 class TraceState:
-    """The whole new state of a process that took part in a step; None for one that is down."""
+    """The complete new state of a process that took part in a step; None if the process is down."""
 
     process: int
     state: Value
@@ -65,10 +65,10 @@ class TraceState:
 
 @dataclass(frozen=True)
 class TraceStep:
-    """One step. `message` was sent, or is that of the packet with the number `taken`: received, duplicated or lost.
+    """One step. `message` was sent, or is carried by the packet number `taken` (received, duplicated or lost).
 
-    `called` is the model's name of an internal or joint step. After the step, `waiting` are the packets that their
-    process does not take, and `held` the messages that have arrived at a process and are not delivered there.
+    `called` is the model's name for an internal or joint step. After the step, `waiting` are the packets that their
+    receivers refuse, and `held` the messages that have arrived at a process but are not delivered there.
     """
 
     event: Event
@@ -88,18 +88,18 @@ class TraceStep:
 
     @property
     def process(self) -> int | None:
-        """The acting process, or where a packet that is lost or duplicated goes; None for a joint step."""
+        """The acting process, or the destination of a lost or duplicated packet; None for a joint step."""
         return None if isinstance(self.event, JointEvent) else self.event.process
 
     @property
     def processes(self) -> tuple[int, ...]:
-        """The processes that the step is about."""
+        """The processes that the step involves."""
         here = {state.process for state in self.states}
         return tuple(sorted(here if self.process is None else here | {self.process}))
 
     @property
     def id(self) -> MessageId | None:
-        """The message sent, received, duplicated or lost."""
+        """The id of the message sent, received, duplicated or lost."""
         return None if self.message is None else (self.message.sender, self.message.number)
 
     @property
@@ -109,20 +109,20 @@ class TraceStep:
 
     @property
     def alternative(self) -> int:
-        """Which of the model's steps it is, from 0; 0 for a fault."""
+        """The index, from 0, of this step among the alternatives that the model returned; 0 for a fault."""
         return 0 if isinstance(self.event, FaultEvent) else self.event.alternative
 
     @property
     def label(self) -> str:
-        """What happens: "send 1.1 to 2,3", "receive 1.1 at 3" and so on."""
+        """A description such as "send 1.1 to 2,3" or "receive 1.1 at 3"."""
         return describe(self.event, self.message, self.called)
 
 
 @dataclass(frozen=True)
 class Violation:
-    """The property that the run violates and why; the rest as in checker.result.Witness.
+    """The violated property with an explanation. The other fields are as in `Counterexample`.
 
-    `step` is the number of the step that violates it, where the run goes on after it; None: it is the last one.
+    `step` is the number of the violating step if the run continues after it; None if it is the last step.
     """
 
     property: str
@@ -136,11 +136,11 @@ class Violation:
 
 @dataclass(frozen=True)
 class Trace:
-    """One run, complete: what is needed to replay and re-check it, and to print any of its states.
+    """A complete record of one run, enough to replay it, check it again and print any of its states.
 
-    `settings` are the model's parameters, encoded; `scenario` is the name and the text of the script, if the run
-    follows one. `initial` holds the initial state of every process, process 1 first. `digest` is that of the model's
-    source when the run was recorded, None where that is not known. `names` are those of the log or the scenario.
+    `settings` are the model's encoded parameters; `scenario` is the name and text of the script, if any. `initial`
+    holds the initial state of every process, process 1 first. `digest` is the hash of the model's source at the time of
+    recording, or None. `names` are the display names from the log or the scenario.
     """
 
     tool: str
@@ -157,7 +157,7 @@ class Trace:
     digest: str | None = None
     names: Names = NUMBERS
     program: Recording | None = None
-    """The command and the answers, if the run is that of a program."""
+    """The command and the replies, if this is a run of an external program."""
 
     @property
     def is_of_log(self) -> bool:
@@ -170,7 +170,7 @@ class Trace:
         return stored_classes([*self.initial, *states, *(p.control for step in self.steps for p in step.packets)])
 
     def label(self, step: TraceStep) -> str:
-        """What happens in a step, with the names of the trace: "send order 17 to billing,mail"."""
+        """Describe a step using the trace's display names: "send order 17 to billing,mail"."""
         return describe(step.event, step.message, step.called, self.names)
 
     @property
@@ -180,20 +180,20 @@ class Trace:
 
     @property
     def loop(self) -> int | None:
-        """How many steps lead to the state that the rest of them returns to, for ever; None for an ordinary run."""
+        """For a lasso, the number of steps before the loop that repeats for ever; None for a finite run."""
         return self.violation.loop if self.violation else None
 
     @property
     def violated_after(self) -> int:
-        """How many steps lead to the violation: all of them, unless the run went on after it."""
+        """The number of steps up to the violation: all of them, unless the run continued after it."""
         return len(self.steps) if self.violation is None or self.violation.step is None else self.violation.step
 
     def _repr_html_(self) -> str:
-        """The run in a notebook: its page, to step through."""
+        """Render the run in a notebook, as an interactive viewer."""
         return shown("trace_in_notebook", self)
 
     def state_before(self, number: int, process: int) -> Value:
-        """The state of a process just before step `number` (counted from 0)."""
+        """Return the state of a process just before step `number` (counted from 0)."""
         for earlier in range(number - 1, -1, -1):
             for new in self.steps[earlier].states:
                 if new.process == process:

@@ -13,7 +13,7 @@ from .data import Trace, TraceStep, Violation
 
 
 def as_json(trace: Trace) -> dict[str, Any]:
-    """The trace as a JSON object."""
+    """Return the trace as a JSON object in the format `TRACE`."""
     return TRACE.document(
         tool=trace.tool,
         source=trace.source,

@@ -1,4 +1,4 @@
-"""The fields of a JSON object from outside, each checked for its type and range when it is taken."""
+"""Typed access to the fields of an untrusted JSON object. Each accessor checks the type and the range."""
 
 from __future__ import annotations
 
@@ -15,53 +15,53 @@ _MESSAGE = re.compile(r"([0-9]{1,7})\.([0-9]{1,7})")
 
 
 class Wrong(Exception):
-    """What is wrong with a file from outside, and where: one line."""
+    """An untrusted file is malformed. The message says in one line what is wrong, and where."""
 
 
 class Fields:
-    """A JSON object at `where` in its file, such as "steps[3]"."""
+    """A JSON object at the path `where` in its file, such as "steps[3]". Accessors raise `TraceFormatError`."""
 
     def __init__(self, found: object, where: str) -> None:
-        """Raises Wrong when `found` is not a JSON object."""
+        """Raises `TraceFormatError` if `data` is not a JSON object."""
         if not isinstance(found, dict):
             raise Wrong(f"{where}: must be an object")
         self._found = found
         self.where = where
 
     def names(self) -> list[str]:
-        """The names of the fields."""
+        """Return the names of the fields."""
         return list(self._found)
 
     def value(self, name: str) -> Value:
-        """A field that holds an encoded value of a model."""
+        """Read an encoded model value, checking its size and depth."""
         value = self._take(name)
         check_value(value, self._at(name))
         return value
 
     def text(self, name: str) -> str:
-        """A text, as it is: whoever prints it makes it printable."""
+        """Read a string. It is not sanitised: the caller must use `printable` before printing it."""
         text = self._take(name)
         if not isinstance(text, str) or len(text) > LONGEST_TEXT:
             raise Wrong(f"{self._at(name)}: must be a text of at most {LONGEST_TEXT} characters")
         return text
 
     def integer(self, name: str, low: int, high: int) -> int:
-        """An integer from `low` to `high`."""
+        """Read an integer from `low` to `high`."""
         return _integer(self._take(name), low, high, self._at(name))
 
     def optional_integer(self, name: str, low: int, high: int) -> int | None:
-        """An integer from `low` to `high`, or null."""
+        """Read an integer from `low` to `high`, or null."""
         return None if self._take(name) is None else self.integer(name, low, high)
 
     def integers(self, name: str, low: int, high: int) -> list[int]:
-        """A list of different integers from `low` to `high`."""
+        """Read a list of distinct integers from `low` to `high`."""
         numbers = [_integer(v, low, high, self._at(name)) for v in self._list(name, high - low + 1)]
         if len(set(numbers)) < len(numbers):
             raise Wrong(f"{self._at(name)}: names a number twice")
         return numbers
 
     def lists_of_integers(self, name: str, most: int, low: int, high: int) -> list[list[int]]:
-        """A list of at most `most` lists of integers from `low` to `high`."""
+        """Read a list of at most `max_length` lists of integers from `low` to `high`."""
         found = []
         for i, numbers in enumerate(self._list(name, most)):
             where = f"{self._at(name)}[{i}]"
@@ -71,34 +71,34 @@ class Fields:
         return found
 
     def truth(self, name: str) -> bool:
-        """True or false."""
+        """Read a Boolean."""
         value = self._take(name)
         if not isinstance(value, bool):
             raise Wrong(f"{self._at(name)}: must be true or false")
         return value
 
     def message(self, name: str, processes: int) -> MessageId:
-        """The identity of a message: "sender.number"."""
+        """Read a message id, written as "sender.number"."""
         return _message(self._take(name), processes, self._at(name))
 
     def optional_message(self, name: str, processes: int) -> MessageId | None:
-        """The identity of a message, or null."""
+        """Read a message id, or null."""
         return None if self._take(name) is None else self.message(name, processes)
 
     def messages(self, name: str, processes: int) -> tuple[MessageId, ...]:
-        """A list of identities of messages."""
+        """Read a list of message ids."""
         return tuple(_message(v, processes, self._at(name)) for v in self._list(name, MOST_VALUES))
 
     def object(self, name: str) -> Fields:
-        """An object."""
+        """Read a nested object."""
         return Fields(self._take(name), self._at(name))
 
     def optional_object(self, name: str) -> Fields | None:
-        """An object, or null."""
+        """Read a nested object, or null."""
         return None if self._take(name) is None else self.object(name)
 
     def objects(self, name: str, most: int) -> list[Fields]:
-        """A list of at most `most` objects."""
+        """Read a list of at most `max_length` objects."""
         return [Fields(v, f"{self._at(name)}[{i}]") for i, v in enumerate(self._list(name, most))]
 
     def _take(self, name: str) -> Any:
@@ -118,7 +118,7 @@ class Fields:
 
 
 def check_value(value: Value, where: str) -> None:
-    """Refuse a value that no model could have: nested too deeply, or with too many parts."""
+    """Raise `TraceFormatError` for a value that no model could have: nested too deeply, or with too many parts."""
     level, count = [value], 0
     for _ in range(3 * DEEPEST + 3):
         level = [part for v in level for part in _parts(v)]

@@ -1,4 +1,4 @@
-"""Trace files: written whole or not at all; read as untrusted input."""
+"""Serialises traces to JSON and writes them atomically; reads trace files as untrusted input."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ def write_trace(trace: Trace, path: Path | str) -> None:
 
 
 def as_text(trace: Trace) -> str:
-    """A trace as the text of its file."""
+    """Return the content of a trace file."""
     return _pretty(as_json(trace), 0) + "\n"
 
 
 def read_trace(path: Path | str) -> Trace:
-    """Read a trace file of this version or an older one. Raises EnvironmentProblem, one line, for anything else."""
+    """Read a trace file of this format version or an older one. Raises EnvironmentProblem for anything else."""
     data = read_bytes(Path(path), "trace", LARGEST_FILE)
     try:
         return parse_trace(_json(data))
@@ -56,7 +56,7 @@ def _refuse(constant: str) -> None:
 
 
 def _pretty(value: Any, indent: int) -> str:
-    """JSON with short values on one line, so that a matrix stays readable."""
+    """Format JSON with short values on one line, so that a matrix stays readable."""
     line = json.dumps(value)
     if not isinstance(value, dict | list) or not value or (indent and len(line) + indent <= WIDTH):
         return line

@@ -1,4 +1,4 @@
-"""When each packet of a run is sent, waits and is received, and how long arrived messages are held."""
+"""Computes from a trace when each packet is sent, waits and is received, and how long arrived messages are held."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .data import Delivery, Trace, TracePacket, TraceStep
 
 @dataclass(frozen=True)
 class Journey:
-    """The journey of one packet. Steps count from 0; None means that the event did not happen.
+    """The steps in which one packet is sent, first waits, and ends. Steps count from 0; None means never.
 
     `waits_after` is the step after which it first had to wait, and `ended` the step that received or lost it. For a
     duplicate, `copied_from` is the number of the original packet.
@@ -27,7 +27,7 @@ class Journey:
 
 @dataclass(frozen=True)
 class Hold:
-    """A message that has arrived at a process in step `since` and is held there until step `until`, None: for good."""
+    """The steps during which a process holds an arrived message undelivered. `until` is None if that never ends."""
 
     message: MessageId
     process: int
@@ -36,7 +36,7 @@ class Hold:
 
 
 def journeys(trace: Trace) -> tuple[Journey, ...]:
-    """The way of every packet, in the order of transmission.
+    """Return the lifetime of every packet, in the order of transmission.
 
     On a FIFO channel a packet does not arrive, and so does not begin to wait, before the older ones have arrived.
     """
@@ -70,7 +70,7 @@ def journeys(trace: Trace) -> tuple[Journey, ...]:
 
 
 def holds(trace: Trace) -> tuple[Hold, ...]:
-    """Every time that a message is held, by process and time."""
+    """Return all intervals in which a message is held, by process and time."""
     found: list[Hold] = []
     since: dict[Delivery, int] = {}
     for i, step in enumerate(trace.steps):
@@ -83,12 +83,12 @@ def holds(trace: Trace) -> tuple[Hold, ...]:
 
 
 def in_transit_at_end(trace: Trace) -> list[TracePacket]:
-    """What is in transit at the end, in the order of transmission."""
+    """Return the packets that are still in transit at the end, in the order of transmission."""
     return [journey.packet for journey in journeys(trace) if journey.ended is None]
 
 
 def place_of(number: int, in_transit: Sequence[TracePacket]) -> int:
-    """The place, from 0, of a packet among those of its channel in `in_transit`, the oldest first."""
+    """Return the index, from 0, of packet `number` among those of its channel in `in_transit`, the oldest first."""
     packet = next(packet for packet in in_transit if packet.number == number)
     channel = [p.number for p in in_transit if (p.sender, p.to) == (packet.sender, packet.to)]
     return channel.index(number)

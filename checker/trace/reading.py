@@ -33,7 +33,7 @@ KINDS = ("send", "receive", "internal", "joint", *FAULTS)
 
 
 def parse_trace(found: object) -> Trace:
-    """Check a decoded JSON value and return the trace that it describes. Raises `Wrong`, which says where."""
+    """Validate decoded JSON and return the trace that it describes. Raises `TraceFormatError` with the location."""
     if not isinstance(found, dict) or found.get("format") != TRACE.name:
         raise Wrong(f"not a precede trace: a trace is a JSON object with format {TRACE.name!r}")
     top = Fields(found, "")
@@ -89,7 +89,7 @@ def _bounds(found: Fields, is_old: bool) -> Bounds:
 
 
 def _settings(found: Fields) -> dict[str, Any]:
-    """The parameters of the model: whole numbers, or sets of processes, as they are encoded."""
+    """Return the model's parameters, still encoded: integers, or sets of processes."""
     settings = {name: found.value(name) for name in found.names()}
     for name, value in settings.items():
         if not is_setting(value):

@@ -1,4 +1,4 @@
-"""Executing a schedule and recording what every step does."""
+"""Records a trace by executing a schedule on the reference interpreter."""
 
 from __future__ import annotations
 

@@ -31,12 +31,12 @@ _BUILT_IN_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]*(@[a-z-]+)?")
 
 @dataclass(frozen=True)
 class ReplayResult:
-    """How the replay compares with the trace.
+    """The comparison of a replay with its trace.
 
-    `same`: every step was possible and gave the same packets, deliveries, waits and state. `step` is the number of the
-    first step that differs (0: an initial state) and `difference` what differs there. `violation` says of the recorded
-    violation: "there", "gone", "not judged" (a user's own property, or a run that could not be finished) or "none
-    recorded". `exit_code`: 0 when the replay is the same and the violation is not gone, 12 otherwise.
+    `same`: every step was enabled and gave the same packets, deliveries, waits and state. `step` is the number of the
+    first step that differs (0: an initial state), and `difference` describes it. `violation` is the status of the
+    recorded violation: "there", "gone", "not judged" (a user property, or a run that could not be finished) or "none
+    recorded". `exit_code` is 0 if the replay is the same and the violation is not gone, 12 otherwise.
     """
 
     same: bool
@@ -48,13 +48,13 @@ class ReplayResult:
     exit_code: int
 
     def as_json(self) -> dict[str, Any]:
-        """The versioned JSON object of `precede trace replay --json`."""
+        """Return the versioned JSON object of `precede trace replay --json`."""
         return REPLAY.document(**asdict(self))
 
 
 @dataclass
 class _Comparison:
-    """What a replay has found so far."""
+    """The first difference and the violations that a replay has found so far."""
 
     step: int | None = None
     difference: str | None = None
@@ -64,7 +64,7 @@ class _Comparison:
     loop: Loop = field(default_factory=Loop)
 
     def differs(self, step: int, difference: str | None) -> None:
-        """Keep the first difference."""
+        """Record a difference, unless it is None or an earlier one is recorded."""
         if difference is not None and self.difference is None:
             self.step, self.difference = step, difference
 
@@ -72,7 +72,7 @@ class _Comparison:
 def replay(trace: Trace, model: str | Program | LoadedModel | None = None) -> ReplayResult:
     """Execute `trace` again, with the built-in model that it names, or with the model that the user names.
 
-    Code is never loaded because a file says so: a trace of a user's own model needs `model`, path/to/file.py:Class.
+    A trace file never causes code to be loaded: a trace of a user's own model needs `model`, path/to/file.py:Class.
     Raises UsageError without it, and whatever loading the model or parsing the scenario raises.
     """
     loaded = model if isinstance(model, LoadedModel) else reload(trace, model)
@@ -84,9 +84,9 @@ def replay(trace: Trace, model: str | Program | LoadedModel | None = None) -> Re
 
 
 def reload(trace: Trace, model: str | Program | None = None) -> LoadedModel:
-    """The model of a trace with its readings and parameters; `model`, if given, is what the user calls it.
+    """Load the model of a trace with its readings and parameters. `model`, if given, overrides the trace's name.
 
-    Raises UsageError where a file would have to be run that only the trace names.
+    Raises UsageError if that would run a file or a command that only the trace names.
     """
     if trace.program is not None:
         if not isinstance(model, Program):
@@ -138,7 +138,7 @@ def _compare(trace: Trace, run: Run) -> _Comparison:
 
 
 def _judge_of(trace: Trace, run: Run) -> Judge:
-    """What judges the violated property after each step, where it is a claim of a paper."""
+    """Return a monitor for the violated property if it is a paper's claim, else one that checks nothing."""
     property = trace.violation.property if trace.violation else None
     if property is None or property not in CLAIMS:
         return Judge(())

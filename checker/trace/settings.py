@@ -1,4 +1,4 @@
-"""The model's parameters in a trace: validated, then set again before a replay."""
+"""Validates the model parameters stored in a trace, and applies them before a replay."""
 
 from __future__ import annotations
 
@@ -16,17 +16,16 @@ LARGEST = 2**53
 
 
 def is_setting(value: Value) -> bool:
-    """Whether an encoded value is one that a parameter may have: a whole number, or sets of whole numbers."""
+    """Return whether an encoded value is a valid parameter: an integer, or a list of sets of integers."""
     if isinstance(value, list):
         return len(value) <= MOST_SETS and all(map(_is_set, value))
     return _is_number(value)
 
 
 def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedModel:
-    """The model with the parameters of a trace.
+    """Return the model with the parameters of a trace applied.
 
-    Raises ConfigurationError for a parameter that the model does not have, SpecificationError for a value that it does
-    not take.
+    Raises ConfigurationError for an unknown parameter, and SpecificationError for a value that the model rejects.
     """
     known = type(loaded.model).parameters()
     for name in settings:

@@ -1,4 +1,4 @@
-"""A trace as plain text: the steps, numbered, with the states in the names of the paper."""
+"""Formats a trace as plain text: numbered steps, with the states in the variable names of the paper."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ from .values import show as shown
 
 
 def show(trace: Trace, differences: bool = False, process: int | None = None) -> str:
-    """The trace as text: whole states, or with `differences` only what each step changed in its process.
+    """Format a trace with complete states or, with `differences`, with only the changes of each step.
 
-    `process` shows the steps of that process alone, with their numbers in the whole run. Raises UsageError for a
-    process that the trace does not have.
+    `process` selects the steps of one process, numbered as in the whole run. Raises UsageError for a process that the
+    trace does not have.
     """
     return "\n".join([*heading(trace), "", show_run(trace, differences, process)])
 
 
 def show_run(trace: Trace, differences: bool = False, process: int | None = None) -> str:
-    """The text of `show` without its heading: initial states, steps, and what is wrong at the end."""
+    """Like `format_trace`, without the heading: initial states, steps, and the violation."""
     processes = range(1, trace.bounds.processes + 1)
     if process is not None and process not in processes:
         raise UsageError(f"--process {process}: the processes of this trace are 1 to {trace.bounds.processes}")
@@ -46,7 +46,7 @@ def show_run(trace: Trace, differences: bool = False, process: int | None = None
 
 
 def heading(trace: Trace) -> list[str]:
-    """The heading of a trace: model, readings, bounds, and the violated property."""
+    """Format the heading of a trace: model, readings, bounds, and the violated property."""
     readings = " ".join(f"{id}{letter}" for id, letter in trace.readings.items())
     lines = [f"{printable(trace.title) or 'model'} ({printable(trace.model)})"]
     if readings:
@@ -65,7 +65,7 @@ def heading(trace: Trace) -> list[str]:
 
 
 def system(trace: Trace) -> str:
-    """The system around the model, in one line."""
+    """Format the bounds of a trace in one line."""
     bounds = trace.bounds
     own = f" ({bounds.sends_per_process} a process)" if bounds.sends_per_process else ""
     return (
@@ -91,17 +91,17 @@ def _faults(bounds: Bounds) -> str:
 
 
 def plural(count: int, noun: str) -> str:
-    """The count with its noun: "1 step", "2 steps"."""
+    """Format a count with its noun: "1 step", "2 steps"."""
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
 def packet_name(packet: TracePacket, names: Names = NUMBERS) -> str:
-    """A packet in words: "packet to 3" or "signal to 1"."""
+    """Describe a packet: "packet to 3" or "signal to 1"."""
     return f"{'signal' if packet.message is None else 'packet'} to {names.place(packet.to)}"
 
 
 def waiting_names(waiting: Iterable[Waiting], names: Names = NUMBERS) -> str:
-    """Packets that wait: "2.1 at 3, signal at 1"."""
+    """Format waiting packets: "2.1 at 3, signal at 1"."""
     return ", ".join(f"{names.message(message)} at {names.place(at)}" for _, message, at in waiting) or "none"
 
 
@@ -134,7 +134,7 @@ def _step(trace: Trace, number: int, step: TraceStep, only_changes: bool) -> lis
 
 
 def _packet(step: TraceStep, packet: TracePacket, names: Names = NUMBERS) -> str:
-    """A packet in words, with its sender and message if they differ from the step's."""
+    """Describe a packet, with its sender and message if they differ from the step's."""
     words = packet_name(packet, names)
     if packet.sender != step.process:
         words += f" from {names.place(packet.sender)}"
@@ -144,7 +144,7 @@ def _packet(step: TraceStep, packet: TracePacket, names: Names = NUMBERS) -> str
 
 
 def _delivers(step: TraceStep, names: Names) -> str:
-    """What a step delivers, unless it is just what it receives."""
+    """Describe the deliveries of a step; return "" if it delivers exactly the message that it receives."""
     if step.kind == "receive" and step.delivered == ((step.id, step.process),):
         return ""
     if step.is_send and step.delivered == ((step.id, step.process),):
@@ -183,7 +183,7 @@ def _explanation(violation: Violation) -> str:
 
 
 def loop_in_words(trace: Trace) -> str:
-    """Which steps a lasso repeats: "Steps 5 to 9 repeat"."""
+    """Say which steps a lasso repeats: "Steps 5 to 9 repeat"."""
     first, last = (trace.loop or 0) + 1, len(trace.steps)
     return f"Steps {first} to {last} repeat" if first < last else f"Step {first} repeats"
 

@@ -144,7 +144,7 @@ def _of_json(value: Any, depth: int = 0) -> Value:
 
 
 def show(value: Value) -> str:
-    """An encoded value on one line, in the papers' notation: (1,2,{3,4}); safe to print."""
+    """Format an encoded value on one line, in the papers' notation: (1,2,{3,4}). The result is safe to print."""
     if isinstance(value, list):
         return f"({_joined(value)})"
     if _has_class(value):
@@ -160,19 +160,19 @@ def show(value: Value) -> str:
 
 
 def show_named(value: Value) -> str:
-    """An encoded value on one line, a record with the names of its fields: CI = {(1,1,{2})}, DC = {}."""
+    """Format an encoded value on one line, with field names if it is a record: CI = {(1,1,{2})}, DC = {}."""
     if isinstance(value, dict) and _special(value) is None:
         return ", ".join(f"{printable(name)} = {text}" for name, text in show_fields(value))
     return show(value)
 
 
 def show_fields(value: Value) -> list[tuple[str, str]]:
-    """The fields of a state with their values as text; a state without field names is one field called "state"."""
+    """Return (name, formatted value) for each field of a state. A state without fields is one field, "state"."""
     return [(name, show(v)) for name, v in _named(value).items()]
 
 
 def differences(before: Value, after: Value) -> list[tuple[str, str]]:
-    """What changed from one encoded value to another: (field, change as text), one entry a field or element.
+    """Return the changes from one encoded value to another, as (field or element, description) pairs.
 
     Vectors and matrices are compared element by element, counted from 1 as the papers do; sets by their elements.
     """
@@ -187,7 +187,7 @@ def differences(before: Value, after: Value) -> list[tuple[str, str]]:
 
 
 def printable(text: str) -> str:
-    """`text` on one line without control characters, which could drive a terminal or break an XML file."""
+    """Replace line breaks and other control characters, which could drive a terminal or break an XML file."""
     return "".join(c if c.isprintable() else "�" for c in text)
 
 
@@ -208,7 +208,7 @@ def _changes(name: str, old: Value, new: Value) -> list[tuple[str, str]]:
 
 
 def same(a: Value, b: Value) -> bool:
-    """Whether two encoded values are equal, where 1, 1.0 and true are three different values."""
+    """Return whether two encoded values are equal, treating 1, 1.0 and true as different."""
     return _order(a) == _order(b)
 
 
@@ -227,7 +227,7 @@ def _named(value: Value) -> dict[str, Value]:
 
 
 def _special(value: dict[str, Value]) -> str | None:
-    """The text of an object that is not a record of fields: a set, a mapping, a large integer, an opaque value."""
+    """Format a tagged object (a set, a mapping, a large integer or an opaque value); return None for a record."""
     if len(value) != 1:
         return None
     kind, content = next(iter(value.items()))
@@ -241,13 +241,13 @@ def _special(value: dict[str, Value]) -> str | None:
 
 
 def _joined(values: list[Value]) -> str:
-    """Parts of one compound kind, such as the rows of a matrix, with a space between; all others close together."""
+    """Join values with ", " if all are lists or all are objects, such as the rows of a matrix; else with ","."""
     apart = any(all(isinstance(v, kind) for v in values) for kind in (list, dict))
     return (", " if apart else ",").join(map(show, values))
 
 
 def _order(value: Value) -> tuple[Any, ...]:
-    """A total order over encoded values: by kind, then by value."""
+    """Return a key that orders all encoded values: by type, then by value."""
     if value is None:
         return (0,)
     if isinstance(value, bool):

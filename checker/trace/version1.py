@@ -1,4 +1,5 @@
-"""Reads the steps of version 1, which has only sends and receipts and identifies packets by message and receiver."""
+"""Reads the steps of trace format 1, which has only sends and receipts and identifies packets by message and
+receiver."""
 
 from __future__ import annotations
 
@@ -14,7 +15,7 @@ MOST_COPIES = 100_000
 
 
 def read_steps(found: list[Fields], bounds: Bounds) -> tuple[TraceStep, ...]:
-    """The steps in the current form, with packets numbered in the order of transmission."""
+    """Convert the steps to the current form, numbering the packets in the order of transmission."""
     numbers: dict[tuple[MessageId, int], int] = {}
     return tuple(_step(step, bounds, numbers) for step in found)
 

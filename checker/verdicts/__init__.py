@@ -1,9 +1,8 @@
-"""The registry of verdicts: every claim and every reading of the papers, decided live from its evidence.
+"""The registry of verdicts on the papers, recomputed on demand from its evidence.
 
-`rows` and `loading` (the data, registry/*.toml); `tools` (a run as a task), `exploring`, `comparing` and `solving`
-(tasks carried out), `outcomes` (what they say); `deriving` (the rule from outcomes to a verdict), `deciding` (all rows,
-sharing what several ask); `sources` (what was read of the papers, and what they assume); `reporting`, `showing` (the
-runs that refute, witnesses/), `findings` (the page).
+A *row* is a claim of a paper or a *reading* (an interpretation of an ambiguous step). Its *evidence* is a list of
+precede commands. `rows` and `loader` hold the data (registry/*.toml); `tasks` and the `*_tasks` modules execute the
+evidence; `session` schedules it; `rules` derives the verdicts; `report`, `findings` and `paper_pages` present them.
 """
 
 from .deciding import Decided, Session

@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Behaviours:
-    """All combinations of causal pasts, one for each process, that occur in a global state.
+    """The behaviours of an algorithm: all vectors of causal pasts, one for each process, in its global states.
 
-    Model states and packets of the protocol are ignored. `stopped` is the reason if the search ended early.
+    Model states and signals are ignored. `stopped` is the reason if the search ended early.
     """
 
     vectors: frozenset[tuple[Past, ...]]
@@ -33,7 +33,7 @@ class Behaviours:
 
 
 def behaviours(question: Question, on_progress: Callable[[Progress], None] | None = None) -> Behaviours:
-    """Explore all global states of the question. Raises ModelError where the model fails."""
+    """Explore all global states of the problem and collect their behaviours. Raises ModelError if the model fails."""
     numbers: set[tuple[int, ...]] = set()
     with Watch(Limits(), on_progress) as watch:
         space = StateSpace(question.calls, question.bounds, question.scenario, judge_facts=False)

@@ -1,4 +1,4 @@
-"""Evidence from comparisons and measurements: `compare`, `behaviour`, `sizes`."""
+"""Tasks that produce evidence by comparing two algorithms (`compare`, `behaviour`) or measuring packets (`sizes`)."""
 
 from __future__ import annotations
 
@@ -28,23 +28,23 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Behaviour:
-    """Checks whether two algorithms reach the same causal pasts. Unlike `compare`, it takes any model."""
+    """Checks whether two algorithms reach the same causal pasts. Unlike `CompareTask`, it accepts any model."""
 
     question: Question
     against: Question
 
     @property
     def key(self) -> object:
-        """Both questions."""
+        """The identity of the task: both problems."""
         return "behaviour", key_of(self.question), key_of(self.against)
 
     @property
     def bound(self) -> str:
-        """The runs of both."""
+        """A description of the bounds, which both problems share."""
         return assumptions(self.question.bounds)
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Explore both."""
+        """Explore both problems and compare their sets of behaviours."""
         started = time.perf_counter()
         mine, other = (behaviours(question, tools.show) for question in (self.question, self.against))
         more, less = len(mine.vectors - other.vectors), len(other.vectors - mine.vectors)
@@ -58,8 +58,8 @@ class Behaviour:
 
 @dataclass(frozen=True)
 class Compare:
-    """`precede compare`: two algorithms in the same schedules. Of two readings of one algorithm the answers are `same`
-    and `differs`; of two algorithms `holds` (they are the same) and `violated`."""
+    """`precede compare`: runs two algorithms on the same schedules. For two readings of one algorithm the outcomes are
+    "same" or "differs"; for two algorithms "holds" (they agree) or "violated"."""
 
     question: Question
     models: tuple[LoadedModel, LoadedModel]
@@ -67,17 +67,17 @@ class Compare:
 
     @property
     def key(self) -> object:
-        """The models, their readings and the bounds."""
+        """The identity of the task: the models, their readings, the bounds and the limits."""
         sides = tuple((m.name, tuple(sorted(m.readings.items())), repr(m.settings)) for m in self.models)
         return "compare", sides, self.question.bounds, self.limits
 
     @property
     def bound(self) -> str:
-        """The schedules of both."""
+        """A description of the bounds."""
         return assumptions(self.question.bounds)
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Compare everything there is to compare."""
+        """Compare the deliveries, the facts and the sizes."""
         from ..analyses.comparison import compare
 
         a, b = self.models
@@ -105,34 +105,34 @@ class Compare:
 
 
 def words_for(a: LoadedModel, b: LoadedModel) -> tuple[str, str]:
-    """The verdict words: same and differs for two readings of one algorithm; holds and violated for two algorithms."""
+    """Return ("same", "differs") for two readings of one algorithm, and ("holds", "violated") for two algorithms."""
     return ("same", "differs") if _base(a.name) == _base(b.name) else ("holds", "violated")
 
 
 def _base(name: str) -> str:
-    """The model without its wrapper."""
+    """Return a built-in model's name without its "@wrapper" suffix."""
     return name.partition("@")[0] if name.partition("@")[0] in CATALOG else name
 
 
 @dataclass(frozen=True)
 class Measure:
-    """`precede sizes`: the largest packets and signals, in units and bytes."""
+    """`precede sizes`: measures the largest packets and signals, in units and bytes."""
 
     question: Question
     limits: Limits
 
     @property
     def key(self) -> object:
-        """The question."""
+        """The identity of the task: the problem and the limits."""
         return "sizes", key_of(self.question), self.limits
 
     @property
     def bound(self) -> str:
-        """The runs measured."""
+        """A description of the bounds."""
         return assumptions(self.question.bounds)
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Measure all there is. The names are units, bytes, "signal units" and "signal bytes"."""
+        """Measure all sizes. The outcomes are named "units", "bytes", "signal units" and "signal bytes"."""
         from ..analyses.sizes import measure_sizes
 
         q = self.question
@@ -161,7 +161,7 @@ class Measure:
 
 
 def require_two(question: Question, against: Question) -> None:
-    """Raise UsageError if the two questions are identical or have different bounds."""
+    """Raise UsageError if the two problems are identical or have different bounds."""
     if key_of(question) == key_of(against):
         raise UsageError("behaviour: the two sides are the same; `against` names another")
     if question.bounds != against.bounds:

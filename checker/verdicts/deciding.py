@@ -1,4 +1,7 @@
-"""Decides rows of the registry: runs their evidence, each distinct run once, and derives the verdicts."""
+"""Decides rows of the registry: executes their evidence, each distinct task only once, and derives the verdicts.
+
+A *row* is a claim of a paper or a reading of it; its *evidence* is a list of commands with expected outcomes.
+"""
 
 from __future__ import annotations
 
@@ -25,18 +28,18 @@ NOT_ASKED = Outcome("incomplete", explanation="the engine does not say")
 
 @dataclass(frozen=True)
 class Carried:
-    """A piece of evidence that was carried out: the answers to what it asks."""
+    """An executed piece of evidence, with the result of its task and the outcomes that it names."""
 
     evidence: Evidence
     ran: Ran
     outcomes: dict[str, Outcome]
 
     def answers(self) -> list[Answer]:
-        """The outcomes in the form that `deriving` takes."""
+        """Return the outcomes in the form that the module `rules` takes."""
         return [answer_of(self.evidence, name, outcome.verdict) for name, outcome in self.outcomes.items()]
 
     def differences(self) -> Iterator[tuple[str, str, str]]:
-        """(Name, expected, found) for each outcome that differs from the registry."""
+        """Yield (name, expected, found) for each outcome that differs from the registry."""
         for name, expected in self.evidence.expect.items():
             if not self.outcomes[name].meets(expected):
                 yield name, expected.text, self.outcomes[name].text
@@ -44,7 +47,7 @@ class Carried:
 
 @dataclass(frozen=True)
 class Decided:
-    """A row with the evidence that was run; with `quick` that may be only a part."""
+    """A row with the results of its evidence (`carried`). A quick session executes only part of the evidence."""
 
     row: Row
     carried: tuple[Carried, ...]
@@ -56,7 +59,7 @@ class Decided:
 
     @property
     def answers(self) -> list[Answer]:
-        """The answers that the verdict rests on."""
+        """The observations that the verdict rests on."""
         return [answer for c in self.deciding for answer in c.answers()]
 
     @property
@@ -71,17 +74,17 @@ class Decided:
 
     @property
     def aspects(self) -> dict[str, str | None]:
-        """The verdict on each aspect."""
+        """The verdict on each aspect, such as causal order or delivery."""
         return aspects_of(self.answers)
 
     @property
     def engines(self) -> tuple[str, ...]:
-        """The engines that decide it."""
+        """The engines of the deciding evidence."""
         return tuple(dict.fromkeys(c.ran.engine for c in self.deciding))
 
     @property
     def bounds(self) -> tuple[str, ...]:
-        """The bounds on which the verdict rests: of the evidence that shows a refutation, else of all of it."""
+        """The bounds on which the verdict rests: those of the refuting evidence, or else of all deciding evidence."""
         shown = self.refuting
         carried = self.deciding if shown is None else (shown[0],)
         return tuple(dict.fromkeys(c.ran.bound for c in carried if c.ran.bound is not None))
@@ -93,7 +96,7 @@ class Decided:
 
     @property
     def refuting(self) -> tuple[Carried, str, Outcome] | None:
-        """The first violation that has a trace; None if there is none."""
+        """The first violation that has a trace, as (evidence result, property name, outcome); None if there is none."""
         for c in self.deciding:
             for answer in c.answers():
                 outcome = c.outcomes[answer.name]
@@ -107,7 +110,7 @@ class Decided:
         return sum(c.ran.seconds for c in self.carried)
 
     def differences(self) -> list[tuple[str, str, str]]:
-        """(field, expected, found) wherever the registry expects something else."""
+        """Return (field, expected, found) for each result that differs from the registry."""
         found = [
             (f"`{c.evidence.run}`, {name}", expected, text)
             for c in self.carried
@@ -119,7 +122,7 @@ class Decided:
 
 
 class Run(NamedTuple):
-    """A task that rows share: the first evidence that needs it, its model, and all names to decide."""
+    """A task that rows share: the first evidence that needs it, its model, and all property names to decide."""
 
     evidence: Evidence
     about: str
@@ -128,7 +131,7 @@ class Run(NamedTuple):
 
     @property
     def group(self) -> str | None:
-        """Proofs about one algorithm rest on the same conditions, which are decided once in a process."""
+        """The worker group. Proofs about one algorithm share verification conditions, which a process caches."""
         return self.about if self.evidence.engine == "prove" else None
 
 
@@ -136,8 +139,8 @@ class Run(NamedTuple):
 class Session:
     """Decides the rows; with `quick`, from quick evidence only.
 
-    `kept` supplies earlier results and stores new ones. A run also judges the properties that the rows in `also` need,
-    so that a later session can reuse it. `side_by_side` spreads the runs over several processes.
+    `kept` is a cache that supplies earlier results and stores new ones. A task also checks the properties that the rows
+    in `also` need, so that a later session can reuse it. `side_by_side` runs the tasks in parallel processes.
     """
 
     rows: Sequence[Row]
@@ -147,11 +150,11 @@ class Session:
     also: Sequence[Row] = ()
     side_by_side: bool = False
     task_of: TaskOf = field(kw_only=True)
-    """Reads the command line of a piece of evidence."""
+    """Parses the command line of a piece of evidence into a task."""
     runs: int = 0
-    """How many runs the rows ask for."""
+    """The number of distinct tasks that the rows need."""
     taken_over: int = 0
-    """How many of them were not carried out, because `kept` has what they found."""
+    """The number of tasks whose results came from the cache `kept`."""
     _ran: dict[object, Ran] = field(default_factory=dict)
 
     def decide(self) -> Iterator[Decided]:
@@ -186,7 +189,7 @@ class Session:
         return [one for one in evidence if one.quick or not self.quick]
 
     def _take_over(self, runs: dict[object, Run]) -> None:
-        """Load the stored results of these runs."""
+        """Load the cached results of these tasks."""
         self.runs = len(runs)
         for key, run in runs.items():
             ran = self.kept.ran(run.task, tuple(run.names), self.tools) if self.kept else None
@@ -196,7 +199,7 @@ class Session:
 
     @contextmanager
     def _workers(self, runs: dict[object, Run]) -> Iterator[Callable[[Run], Ran]]:
-        """A function that returns the result of a run, computed here or by worker processes."""
+        """Provide a function that returns the result of a task, computed here or by worker processes."""
         left = {key: run for key, run in runs.items() if key not in self._ran}
         count = processes_for(len(left)) if self.side_by_side else 1
         if count == 1:
@@ -221,7 +224,7 @@ class Session:
         return ran
 
     def _keep(self, run: Run, ran: Ran) -> None:
-        """Keep what a run found, unless it ended early with something undecided."""
+        """Cache the result of a task, unless it ended early with something undecided."""
         undecided = any(outcome.verdict in ("failed", "incomplete") for outcome in ran.outcomes.values())
         if self.kept and not (ran.stopped is not None and undecided):
             self.kept.put(run.task, tuple(run.names), self.tools, ran)
@@ -235,6 +238,6 @@ class Session:
         names = tuple(run.names)
         try:
             return run.task.run(names, self.tools)
-        except PrecedeError as error:  # one run that fails does not take the others with it
+        except PrecedeError as error:  # a failing task must not abort the others
             failed = {name: Outcome("failed", explanation=str(error)) for name in names}
             return Ran(run.evidence.engine, failed, run.task.bound, 0.0, stopped=str(error))

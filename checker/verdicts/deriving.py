@@ -1,19 +1,18 @@
-"""The rule that turns outcomes into a verdict. Nothing is looked up: what the registry expects plays no part.
+"""The rules that derive a row's verdict from the outcomes of its evidence, regardless of what the registry expects.
 
-The things that decide a row are those that its evidence asks: of a claim all of them; of a reading's variant the
-properties that the paper of its algorithm claims (`Model.claims`), claims of a paper by their ids, and what Z3 proves.
-In this order:
+For a paper's claim, all outcomes count. For a reading (an interpretation of an ambiguous step), those count that are
+about the properties which the paper claims (`Model.claims`), about claims by id, or proved by Z3. In this order:
 
-1. `refuted`: one of them is violated in some run, or Z3 refutes it. But a claim of a paper that was not read, or about
-   an algorithm that is reconstructed, is `open` then: it was not reproduced, and that may be due to us.
-2. `proved`: Z3 proves all that it was asked of them (at least one), for any number of processes and messages.
-3. `no effect`: side by side with the default reading the same deliveries are made (and the same facts asserted) in all
+1. `refuted`: some run violates one of them, or Z3 refutes it. But the verdict is `open` if we did not read the
+   paper or reconstructed the algorithm, because the failure may then be ours.
+2. `proved`: Z3 proves all that it was given (at least one), for any number of processes and messages.
+3. `no effect`: the reading makes the same deliveries (and asserts the same facts) as the default reading, in all
    runs within the bound.
-4. `holds up to`: all runs within the bound were explored, of at least one of them, and none violates it; or a figure
-   was measured in all runs.
+4. `holds up to`: at least one was checked, and no run within the bound violates any; or a figure was measured in
+   all runs.
 5. `open`: anything else.
 
-That a search among runs that are drawn (`seek`, random walks) finds nothing says nothing, and is left aside.
+A random search (`seek`, random walks) that finds nothing is ignored.
 """
 
 from __future__ import annotations
@@ -58,11 +57,11 @@ BY_PREFIX = {
     "C-SA-SZ": "size bound",
     "C-SA-DLY": "false waits",
 }
-"""The aspect that a claim is about, by how its id begins."""
+"""The aspect that a claim is about, by the prefix of its id."""
 
 
 class Answer(NamedTuple):
-    """One outcome as the rule sees it. `is_search` marks a random search, which cannot show that something holds."""
+    """One outcome as input to the rules. `is_search` marks a random search, which cannot show that a property holds."""
 
     name: str
     engine: str
@@ -72,17 +71,17 @@ class Answer(NamedTuple):
 
     @property
     def says_nothing(self) -> bool:
-        """Whether a search found nothing."""
+        """Whether this is a random search that found nothing."""
         return self.is_search and self.verdict == "incomplete"
 
 
 def answer_of(evidence: Evidence, name: str, verdict: str) -> Answer:
-    """The outcome for one property or claim of a piece of evidence."""
+    """Build the observation for one property or claim of a piece of evidence."""
     return Answer(name, evidence.engine, verdict, evidence.asks.get(name), evidence.is_search)
 
 
 def verdict_of(row: Row, answers: Iterable[Answer]) -> str:
-    """The verdict on a row from the answers of the evidence that decides it."""
+    """Derive the verdict on a row from the observations of its deciding evidence."""
     answers = [answer for answer in answers if decides(row, answer) and not answer.says_nothing]
     verdicts = {answer.verdict for answer in answers}
     if verdicts & set(FALSE):
@@ -101,14 +100,14 @@ def verdict_of(row: Row, answers: Iterable[Answer]) -> str:
 
 
 def _no_effect(answers: list[Answer]) -> bool:
-    """Whether the reading gives the same deliveries (or behaviours) and facts as the default."""
+    """Return whether the reading gives the same deliveries (or behaviours) and facts as the default."""
     compared = {a.name: a.verdict for a in answers if a.engine in ("compare", "behaviour")}
     kinds = [compared[name] for name in ("deliveries", "behaviour", "facts", "state facts") if name in compared]
     return bool(compared.keys() & {"deliveries", "behaviour"}) and set(kinds) == {"same"}
 
 
 def decides(row: Row, answer: Answer) -> bool:
-    """Whether the answer takes part in deciding the row."""
+    """Return whether an observation counts towards the verdict on the row."""
     if answer.engine in ("compare", "behaviour", "sizes") and row.claimed is None:
         return True
     if row.claimed is not None:
@@ -119,7 +118,7 @@ def decides(row: Row, answer: Answer) -> bool:
 
 
 def aspects_of(answers: Iterable[Answer]) -> dict[str, str | None]:
-    """The verdict on each aspect: refuted before open before proved before holds up to; None where it was not asked."""
+    """Return the verdict on each aspect: refuted before open before proved before holds up to; None if unchecked."""
     answers = list(answers)
     found = _words(answer for answer in answers if not answer.says_nothing)
     order = ("refuted", "open", "proved", "holds up to")
@@ -137,7 +136,7 @@ def _words(answers: Iterable[Answer]) -> dict[str, set[str]]:
 
 
 def aspect_of(name: str) -> str | None:
-    """The aspect that the name of a property or a claim is about; None if it is about none of them."""
+    """Return the aspect (causal order, delivery, ...) that a property or claim is about; None if there is none."""
     if name in BY_NAME:
         return BY_NAME[name]
     return next((aspect for prefix, aspect in BY_PREFIX.items() if name.startswith(prefix)), None)

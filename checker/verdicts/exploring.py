@@ -1,4 +1,4 @@
-"""Evidence from exhaustive searches (`check`) and random ones (`seek`)."""
+"""Tasks that produce evidence by exhaustive search, by guided random search, or by measuring sender starvation."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def key_of(question: Question) -> tuple[object, ...]:
-    """A key that identifies a question, apart from its properties."""
+    """Return a key that identifies a problem, apart from its properties."""
     loaded, scenario = question.calls.loaded, question.scenario
     settings = tuple(sorted((name, repr(value)) for name, value in loaded.settings.items()))
     text = scenario and (scenario.name, scenario.text)
@@ -31,24 +31,24 @@ def key_of(question: Question) -> tuple[object, ...]:
 
 @dataclass(frozen=True)
 class Check:
-    """`precede check`: an exploration that judges properties."""
+    """`precede check`: model-checks properties within a bound."""
 
     question: Question
 
     @property
     def key(self) -> object:
-        """The question and the search."""
+        """The identity of the task: the problem, the search options and the limits."""
         return "check", key_of(self.question), self.question.search, self.question.limits
 
     @property
     def bound(self) -> str:
-        """The runs explored."""
+        """A description of the explored runs."""
         scenario, search = self.question.scenario, self.question.search
         walks = f"{search.walks:,} random walks, seed {search.seed}, of " if search.order == "random" else ""
         return walks + assumptions(self.question.bounds, scenario.name if scenario else None)
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Explore once for as many of the properties named as one search judges. Raises what `examine` raises."""
+        """Check the named properties, in as few searches as the engine allows. Raises the errors of `model_check`."""
         rans = [self._explore(names[i : i + MOST_OWN], tools) for i in range(0, len(names), MOST_OWN)]
         outcomes = {name: outcome for ran in rans for name, outcome in ran.outcomes.items()}
         stopped = next((ran.stopped for ran in rans if ran.stopped is not None), None)
@@ -85,7 +85,7 @@ class Check:
 
 @dataclass(frozen=True)
 class Seek:
-    """`precede seek`: directed search among runs that are drawn. It finds violations, or nothing."""
+    """`precede seek`: a guided random search. It can find violations, but cannot show that a property holds."""
 
     question: Question
     runs: int
@@ -94,16 +94,16 @@ class Seek:
 
     @property
     def key(self) -> object:
-        """The question and the runs."""
+        """The identity of the task: the problem, the number of runs, the seed and the time limit."""
         return "seek", key_of(self.question), self.runs, self.seed, self.time_limit
 
     @property
     def bound(self) -> str:
-        """The runs that are drawn."""
+        """A description of the sampled runs."""
         return f"{self.runs:,} directed runs, seed {self.seed}, of {assumptions(self.question.bounds)}"
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Search for violations of all the properties named; the steps are those of the runs made smaller."""
+        """Search for violations of the named properties. The reported lengths are those after shrinking."""
         from ..seeking.found import seek
 
         loaded = self.question.calls.loaded

@@ -1,7 +1,7 @@
-"""All verdicts of the registry on a single page (`precede claims --findings`); see also `paper_pages`.
+"""Generates one Markdown page with all verdicts on the papers (`precede claims --findings`); see also `paper_pages`.
 
-Nothing is decided here: the page shows the registered verdicts, which `precede claims --check` decides again.
-findings.toml lists the main findings, and refers to rows by their ids.
+The page shows the registered verdicts without recomputing them; `precede claims --check` does that. findings.toml lists
+the main findings, and refers to rows of the registry (claims and readings) by their ids.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ TOP = "../.."
 PICTURES = f"{TOP}/checker/verdicts/witnesses"
 
 MAIN = {"C-KS-": "ks", "C-J-": "jang", "C-GK-": "gk", "C-SA-": "sa"}
-"""The algorithm of each paper, whose assumptions are those of its claims unless a row says otherwise."""
+"""The model of each paper, by id prefix. Its assumptions apply to the paper's claims unless a row says otherwise."""
 
 METHODS = {
     "check": "exploration", "prove": "Z3, any number", "bounded": "Z3, bounded runs", "compare": "side by side",
@@ -49,7 +49,7 @@ WORDS = (
 
 @dataclass(frozen=True)
 class Finding:
-    """One thing worth knowing, and the rows that show it."""
+    """A notable result, and the ids of the rows that show it."""
 
     title: str
     text: str
@@ -57,7 +57,7 @@ class Finding:
 
 
 def load_findings(text: str | None = None) -> tuple[Finding, ...]:
-    """The findings, most important first. Raises SpecificationError if the file is malformed."""
+    """Load the findings, most important first. Raises SpecificationError if the file is malformed."""
     document = tomllib.loads(FILE.read_text(encoding="utf-8") if text is None else text)
     found = []
     for entry in document.get("finding", []):
@@ -68,14 +68,14 @@ def load_findings(text: str | None = None) -> tuple[Finding, ...]:
 
 
 def page(task_of: TaskOf) -> str:
-    """The page, in Markdown."""
+    """Return the whole page, in Markdown."""
     rows = load_registry()
     parts = [*head(rows), *claims(rows, task_of), *findings(rows, load_findings(), task_of), *readings(rows, task_of)]
     return "\n".join(parts) + "\n"
 
 
 def head(rows: Sequence[Row]) -> Iterator[str]:
-    """What the page is, and what its words mean."""
+    """Yield the title, the introduction and the glossary of verdicts."""
     claimed = sum(row.is_claim for row in rows)
     yield "# Findings"
     yield ""
@@ -101,7 +101,7 @@ def head(rows: Sequence[Row]) -> Iterator[str]:
 
 
 def claims(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
-    """A table of the claims of each paper."""
+    """Yield the section with a table of claims for each paper."""
     yield "## Lemmas, theorems and other claims"
     yield ""
     rows = list(rows)
@@ -124,14 +124,14 @@ def claims(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
 
 
 def claim_cells(row: Row, task_of: TaskOf) -> list[str]:
-    """A row of a table of claims."""
+    """Return the table cells for one claim."""
     shown = showing(row)
     repeated = f"`{shown.command}`" if shown is not None and shown.command else f"`precede claims {row.id}`"
     return [row.id, escaped(row.statement), verdict_text(row), basis(row, task_of), escaped(rests_on(row)), repeated]
 
 
 def rests_on(row: Row) -> str:
-    """The reading and the assumptions behind a verdict, and our source if we did not read the algorithm's paper."""
+    """Describe the reading and the assumptions behind a verdict, and our source if we did not read the paper."""
     parts = [f"our reading: {row.reading}"] if row.reading else []
     main = next((name for prefix, name in MAIN.items() if row.id.startswith(prefix)), None)
     if row.is_claim and (main is None or assumed_by_paper(row) != CATALOG[main].assumes):
@@ -143,7 +143,7 @@ def rests_on(row: Row) -> str:
 
 
 def findings(rows: Sequence[Row], chosen: Iterable[Finding], task_of: TaskOf) -> Iterator[str]:
-    """The main findings, each with its rows. Raises UsageError for a row that is not in the registry."""
+    """Yield the main findings, each with its rows. Raises UsageError for a row that is not in the registry."""
     yield "## What is worth knowing"
     yield ""
     for number, finding in enumerate(chosen, 1):
@@ -157,7 +157,7 @@ def findings(rows: Sequence[Row], chosen: Iterable[Finding], task_of: TaskOf) ->
 
 
 def bullet(row: Row, task_of: TaskOf) -> Iterator[str]:
-    """A row among those that show a finding."""
+    """Yield the list item for one row that supports a finding."""
     kind = "claims" if row.is_claim else "readings"
     verdict = f"{verdict_text(row)}, {basis(row, task_of)}"
     yield f"- **{row.id}** ({escaped(row.statement)}): {verdict}. `precede {kind} {row.id}`"
@@ -176,7 +176,7 @@ def bullet(row: Row, task_of: TaskOf) -> Iterator[str]:
 
 
 def readings(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
-    """A table of all variants, by question."""
+    """Yield the section with the table of all readings."""
     yield "## Every reading"
     yield ""
     yield "Each is the model with this one reading changed from its defaults; `precede readings ID` says more."
@@ -189,7 +189,7 @@ def readings(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
 
 
 def variant_text(row: Row) -> str:
-    """The statement of a reading, marked if it is the model's default."""
+    """Return the statement of a reading, marked if it is the model's default."""
     readings = CATALOG[row.about.partition("@")[0]].readings()
     is_default = any(row.id == f"{id}{field.default}" for id, (field, _) in readings.items())
     return escaped(row.statement) + (" (default)" if is_default else "")
@@ -203,7 +203,7 @@ def escaped(text: str) -> str:
 
 
 def table(titles: Sequence[str], rows: Iterable[Sequence[str]]) -> Iterator[str]:
-    """A table in Markdown, with an empty line behind it."""
+    """Yield the lines of a Markdown table, followed by an empty line."""
     yield f"| {' | '.join(titles)} |"
     yield f"|{'---|' * len(titles)}"
     for row in rows:
@@ -212,7 +212,7 @@ def table(titles: Sequence[str], rows: Iterable[Sequence[str]]) -> Iterator[str]
 
 
 def verdict_text(row: Row) -> str:
-    """The verdict, with the length of a refuting run and any qualifier."""
+    """Format the verdict, with the length of its counterexample and any qualifier."""
     shown, text = showing(row), row.verdict
     if row.verdict == "refuted" and shown is not None:
         steps = next((e.steps for e in shown.expect.values() if e.verdict == "violated" and e.steps is not None), None)
@@ -223,7 +223,7 @@ def verdict_text(row: Row) -> str:
 
 
 def basis(row: Row, task_of: TaskOf) -> str:
-    """On what the verdict rests: method and bound."""
+    """Describe the method and the bound of the main evidence for a verdict."""
     shown = showing(row)
     if shown is None:
         return "no engine decides it"
@@ -232,7 +232,7 @@ def basis(row: Row, task_of: TaskOf) -> str:
 
 
 def showing(row: Row) -> Evidence | None:
-    """The main evidence for the verdict: the first that supports it, or for "holds up to" the last, the largest."""
+    """Return the first evidence that supports the verdict; for "holds up to" the last, which has the largest bound."""
     of_verdict = {
         "refuted": ("violated", "refuted"), "proved": ("proved",), "no effect": ("same",),
         "holds up to": ("holds", "measured"), "open": ("open", "incomplete", "violated"),
@@ -244,7 +244,7 @@ def showing(row: Row) -> Evidence | None:
 
 
 def says(row: Row, evidence: Evidence, verdicts: Sequence[str]) -> bool:
-    """Whether the evidence expects one of these verdicts for something that decides the row."""
+    """Return whether the evidence expects one of `verdicts` for an outcome that is relevant to the row."""
     return any(
         expected.verdict in verdicts and decides(row, answer_of(evidence, name, expected.verdict))
         for name, expected in evidence.expect.items()

@@ -1,7 +1,7 @@
-"""What runs found, kept in a file: a later command goes on where one was interrupted, and asks no run twice.
+"""A file cache of task results (--keep), so that a later command resumes an interrupted one and repeats no task.
 
-An entry counts only for the same question, the same sources and the same libraries, and only where it was written by
-this user on this machine: each is signed with a secret of the user's cache folder. Everything else is passed over.
+An entry is valid only for the same task, sources and libraries, and only if this user wrote it on this machine: each is
+signed with a secret from the user's cache folder. All other entries are ignored.
 """
 
 from __future__ import annotations
@@ -36,9 +36,9 @@ SECRET_BYTES = 32
 
 
 class Kept:
-    """The runs of one file, which is made where there is none.
+    """The task results in one append-only file, which is created if necessary.
 
-    Raises UsageError where it is another file, EnvironmentProblem where it cannot be read or written.
+    Raises UsageError if the file holds something else, and EnvironmentProblem if it cannot be read or written.
     """
 
     def __init__(self, path: Path) -> None:
@@ -54,18 +54,18 @@ class Kept:
             self._found.setdefault(question, []).append((names, text))
         if not any(lines):
             self._append(HEAD)
-        elif lines[-1]:  # the last command was ended while it wrote
+        elif lines[-1]:  # the last command was killed while writing
             self._append("")
 
     def ran(self, task: Task, names: Sequence[str], tools: Tools) -> Ran | None:
-        """The stored result of a task, if it covers all these names; else None."""
+        """Return the cached result of a task if it covers all these property names; else None."""
         for asked, text in reversed(self._found.get(self._question(task, tools), ())):
             if set(names) <= set(asked):
                 return ran_of(text, lambda name: trace_of(task, name, tools))
         return None
 
     def put(self, task: Task, names: Sequence[str], tools: Tools, ran: Ran) -> None:
-        """Keep what a task found, at once."""
+        """Append the result of a task to the file immediately."""
         text = json.dumps([self._question(task, tools), list(names), as_text(ran)])
         self._append(json.dumps([text, self._signature(text)]))
 
@@ -74,7 +74,7 @@ class Kept:
         return hashlib.sha256(text.encode()).hexdigest()
 
     def _opened(self, line: bytes) -> tuple[str, list[str], str] | None:
-        """An entry that was signed here: question, names, what was found. None for anything else."""
+        """Parse a line into (key, names, serialised result). Return None unless its signature is valid."""
         try:
             text, signature = json.loads(line)
             if not hmac.compare_digest(self._signature(text), signature):
@@ -103,7 +103,7 @@ def trace_of(task: Task, name: str, tools: Tools) -> Trace:
 
 
 def _digest_of_sources() -> str:
-    """A digest of everything that results depend on: precede's files, Python and the libraries."""
+    """Return a digest of everything that results depend on: precede's files, Python and the libraries."""
     total = hashlib.sha256(repr((VERSION, platform.python_version(), *map(version, LIBRARIES))).encode())
     for room in (models, checker, proofs, tla):
         root = Path(next(iter(room.__path__)))
@@ -114,7 +114,7 @@ def _digest_of_sources() -> str:
 
 
 def _secret() -> bytes:
-    """The user's secret, which is made when it is first needed."""
+    """Return the user's signing secret, creating it on first use."""
     folder = user_cache()
     if folder is None:
         raise EnvironmentProblem("--keep needs a folder for its key: set HOME or XDG_CACHE_HOME")

@@ -1,4 +1,4 @@
-"""The registry as data: registry/*.toml, read and checked."""
+"""Loads and validates the registry of verdicts from registry/*.toml, and selects its rows by id."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ QUESTION = re.compile(r"[A-Z]+-\d+")
 
 @cache
 def load_registry() -> tuple[Row, ...]:
-    """All rows, claims before readings, in the order of the files. Raises SpecificationError where one is not as it
-    must be."""
+    """Return all rows, claims before readings, in the order of the files. Raises SpecificationError for a malformed or
+    duplicate row."""
     folder = resources.files("precede.checker.verdicts") / "registry"
     files = sorted((file for file in folder.iterdir() if file.name.endswith(".toml")), key=lambda file: file.name)
     rows = [row for file in files for row in parse_rows(file.read_text(encoding="utf-8"), file.name)]
@@ -39,7 +39,7 @@ def load_registry() -> tuple[Row, ...]:
 
 
 def select_rows(rows: Iterable[Row], words: Sequence[str]) -> tuple[Row, ...]:
-    """The rows whose ids start with one of the words; all rows if there are no words.
+    """Return the rows whose ids start with one of `words`; all rows if there are no words.
 
     KS-3 selects KS-3a but not KS-30a. Raises UsageError for a word that selects nothing.
     """
@@ -59,7 +59,7 @@ def _names(word: str, id: str) -> bool:
 
 
 def parse_rows(text: str, file: str) -> list[Row]:
-    """The rows of one file: its `[questions]`, by the id of the row of the reference, and its `[[row]]`s."""
+    """Parse the `[[row]]` tables of one file. Its table `[questions]` describes each ambiguity, by id."""
     try:
         document = tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:

@@ -17,11 +17,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Outcome:
-    """The answer about one thing: holds, violated, incomplete or not applicable (an exploration); proved, refuted or
-    open (Z3); same or differs (two algorithms); measured, with a figure.
+    """The outcome of a task for one property.
 
-    `steps` are those of the counterexample or of the difference; `shortest` says that a search in the order of lengths
-    found it, so that no shorter one exists at the bound; `trace` takes that run again.
+    `verdict` is holds, violated, incomplete or not applicable (a search); proved, refuted or open (Z3); same or differs
+    (a comparison); or measured, with a `figure`. `steps` is the length of the counterexample or differing run,
+    `shortest` says that the bound allows no shorter one, and `trace` records it.
     """
 
     verdict: str
@@ -32,7 +32,7 @@ class Outcome:
     trace: Callable[[], Trace] | None = None
 
     def meets(self, expected: Expected) -> bool:
-        """Whether this is the expected outcome. The length is compared only if the registry states one."""
+        """Return whether this is the expected outcome. The length is compared only if the registry states one."""
         if (self.verdict, self.figure) != (expected.verdict, expected.figure):
             return False
         return expected.steps is None or self.steps == expected.steps
@@ -45,9 +45,9 @@ class Outcome:
 
 @dataclass(frozen=True)
 class Ran:
-    """One run of an engine: its answers by name, and what they are about.
+    """The result of one task: its outcomes by property name, with their bound and assumptions.
 
-    `bound` is None where they are about any number of processes; `stopped` says what ended it before it was complete.
+    `bound` is None if they hold for any number of processes; `stopped` is the reason if the task ended early.
     """
 
     engine: str
@@ -59,18 +59,18 @@ class Ran:
 
 
 def as_text(ran: Ran) -> str:
-    """What a run found as one line of JSON. Of a trace it says only that there is one."""
+    """Serialise a result as one line of JSON. For a trace it records only whether there is one."""
     outcomes = {
         name: [o.verdict, o.steps, o.figure, o.explanation, o.shortest, o.trace is not None]
         for name, o in ran.outcomes.items()
     }
     reason = reason_of(ran.stopped) or StopReason.OTHER
     whole = [ran.engine, outcomes, ran.bound, ran.seconds, ran.assumptions, ran.stopped, reason.value]
-    return json.dumps(whole, default=lambda number: number.item())  # of numpy
+    return json.dumps(whole, default=lambda number: number.item())  # for NumPy scalars
 
 
 def ran_of(text: str, trace_of: Callable[[str], Trace]) -> Ran:
-    """The inverse of `as_text`. `trace_of` recomputes a trace when it is needed."""
+    """Invert `serialize_result`. `trace_of` recomputes a trace when it is needed."""
     engine, found, bound, seconds, assumptions, stopped, reason = json.loads(text)
     outcomes = {
         name: Outcome(verdict, steps, figure, explanation, shortest, partial(trace_of, name) if has_trace else None)

@@ -1,6 +1,6 @@
-"""`precede claims --pages`: a first page, a page for each paper, and a page for all other rows of the registry.
+"""Generates the Markdown pages of `precede claims --pages`: an overview, one page per paper, and one for the rest.
 
-Nothing is decided here. Verdicts come from the registry, runs from the stored traces, pseudo-code from
+No verdict is recomputed here. Verdicts come from the registry, runs from the stored traces, pseudo-code from
 models/README.md, and prose from `paper_texts`.
 """
 
@@ -78,7 +78,7 @@ def write_pages(folder: Path, rows: Sequence[Row], task_of: TaskOf) -> list[Path
 
 
 def pages(rows: Sequence[Row], task_of: TaskOf, top: str = "../..") -> dict[str, str]:
-    """The Markdown of each page, by file name. `top` is the path from the pages to the top of the repository.
+    """Return the Markdown of each page, by file name. `top` is the path from the pages to the repository's root.
 
     Raises SpecificationError if the prose relies on a verdict that `rows` do not have.
     """
@@ -231,7 +231,7 @@ def _tables(rows: Sequence[Row], task_of: TaskOf) -> Iterator[str]:
 
 
 def _manual_section(model: str) -> list[str]:
-    """The model's section of models/README.md in three parts: heading, citation and pseudo-code."""
+    """Return the model's section of models/README.md in three parts: heading, citation and pseudo-code."""
     manual = (ROOT / "models" / "README.md").read_text(encoding="utf-8")
     (section,) = [part for part in manual.split("\n### ") if part.startswith(f"`{model}`:")]
     return section.split("\n\n", 2)

@@ -1,4 +1,7 @@
-"""The tables of the pages on the papers, in Markdown: claims, readings, and the steps of a refuting run."""
+"""Markdown tables and lists for the pages on the papers: claims, readings, and the steps of a counterexample.
+
+A *reading* such as KS-2a is one interpretation of an ambiguous step; the ambiguity KS-2 is called its *question*.
+"""
 
 from __future__ import annotations
 
@@ -16,17 +19,17 @@ from .tools import TaskOf
 
 WITNESSES = "checker/verdicts/witnesses"
 OF_2026 = ("HB-", "CY-", "IB-")
-"""Readings on the pages of papers that we did not read. There, "refuted" could be taken for a verdict on the paper."""
+"""Id prefixes of readings of unread papers, where "refuted" could be mistaken for a verdict on the paper."""
 
 
 def entry_of(row: Row) -> str:
-    """The id under which a page lists the row: a claim's own id, or the question of a reading (KS-2 for KS-2a)."""
+    """Return the id under which a page lists the row: a claim's own id, or a reading's question (KS-2 for KS-2a)."""
     question = QUESTION.match(row.id)
     return question[0] if question else row.id
 
 
 def claims_table(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
-    """The claims among `rows`, each with an anchor. Theorems come first, then lemmas, corollaries and propositions."""
+    """Yield a table of the claims, each with an anchor: theorems first, then lemmas, corollaries and propositions."""
     cells = (
         [f'<a id="{row.id.lower()}"></a>{_statement(row, escaped(row.statement))}', _verdict(row, task_of)]
         for row in sorted(rows, key=_rank) if row.is_claim
@@ -35,7 +38,7 @@ def claims_table(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
 
 
 def readings_tables(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
-    """A heading and a table for each question among `rows`, in the order of the questions' numbers."""
+    """Yield a heading and a table of readings for each question among `rows`, in numerical order."""
     readings = sorted((row for row in rows if not row.is_claim), key=_question_number)
     for id, group in groupby(readings, entry_of):
         answers = list(group)
@@ -46,7 +49,7 @@ def readings_tables(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
 
 
 def run_lines(trace: Trace, comments: Sequence[str]) -> Iterator[str]:
-    """A run of sends and receipts as a numbered list, with one comment for each step."""
+    """Yield a run of sends and receipts as a numbered list, with one comment for each step."""
     for number, (step, comment) in enumerate(zip(trace.steps, comments, strict=True), 1):
         yield f"{number}. *{_event(step, trace)}* {comment}".rstrip()
     yield ""
@@ -80,7 +83,7 @@ def _verdict(row: Row, task_of: TaskOf) -> str:
 
 
 def _statement(row: Row, text: str) -> str:
-    """A cell with the id, the statement and its assumptions. The explanation is folded away."""
+    """Format a cell with the id, the statement and its assumptions, and a collapsible explanation."""
     assumed = re.sub(r"^(assumed|the source|our reading)", lambda word: word[0].capitalize(), rests_on(row))
     cell = f"**{row.id}**<br>{text}"
     if assumed:

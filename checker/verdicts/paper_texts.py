@@ -1,8 +1,8 @@
-"""The prose of the pages on the papers: papers/*.toml, read and checked against the registry.
+"""Loads the prose of the pages on the papers from papers/*.toml, and checks it against the registry of verdicts.
 
-The prose cites rows of the registry in brackets, by an id or its beginning. A sign says which verdict the sentence
-relies on: `[+KS-2b]` is proved, holds or has no effect; `[-KS-2a]` is refuted; `[?C-KS-S5]` is open. `[KS-2]` cites a
-question whose readings have different verdicts. If a verdict changes, the pages cannot be written until the sentence
+The prose cites rows of the registry in brackets, by an id or its prefix. A sign says which verdict the sentence relies
+on: `[+KS-2b]` is proved, holds or has no effect; `[-KS-2a]` is refuted; `[?C-KS-S5]` is open. `[KS-2]` cites an
+ambiguity whose readings have different verdicts. If a verdict changes, the pages cannot be written until the sentence
 is revised. A link that starts with `TOP/` leads into the repository.
 """
 
@@ -26,7 +26,7 @@ SIGNS = {"proved": "+", "holds up to": "+", "no effect": "+", "refuted": "-", "o
 
 @dataclass(frozen=True)
 class Refutation:
-    """Claims that one run refutes. `says` restates them; `steps` has a comment, or "", for each step of that run."""
+    """Claims that one counterexample refutes. `says` restates them; `steps` has a comment, or "", for each step."""
 
     claims: Sequence[str]
     title: str
@@ -76,7 +76,7 @@ class PaperText:
     proof: str = ""
 
     def has(self, row: Row) -> bool:
-        """Whether the row is a claim or a reading of this paper."""
+        """Return whether the row is a claim or a reading of this paper."""
         return row.id.removeprefix("C-").startswith(self.prefix)
 
 
@@ -91,7 +91,7 @@ class Overview:
 
 
 def load_texts(rows: Sequence[Row]) -> Overview:
-    """All prose. Raises SpecificationError unless it explains exactly the claims that `rows` call refuted."""
+    """Load all prose. Raises SpecificationError unless it explains exactly the claims that `rows` call refuted."""
     fields = _read("overview")
     overview = Overview([_paper(name) for name in fields.pop("papers")], **fields)
     explained = {id for paper in overview.papers for refutation in paper.refutations for id in refutation.claims}
@@ -101,7 +101,7 @@ def load_texts(rows: Sequence[Row]) -> Overview:
 
 
 def cited(rows: Sequence[Row], sign: str, id: str) -> Sequence[Row]:
-    """The rows of a citation. Raises SpecificationError if there is none, or if a verdict does not fit the sign."""
+    """Return the cited rows. Raises SpecificationError if there is none, or if a verdict does not fit the sign."""
     try:
         found = [row for row in rows if sign and row.id == id] or select_rows(rows, [id])
     except UsageError:

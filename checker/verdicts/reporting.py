@@ -1,4 +1,4 @@
-"""What was decided, as lines and as JSON."""
+"""Formats the decided rows of the registry (claims and readings of the papers) for the terminal and as JSON."""
 
 from __future__ import annotations
 
@@ -13,28 +13,28 @@ from .showing import committed
 from .sources import assumed_by_paper, read_for
 
 Difference = tuple[str, str, str, str]
-"""Row, field, expected, found."""
+"""A mismatch with the registry: (row id, field, expected, found)."""
 
 STYLES = {"refuted": "bold red", "open": "bold yellow", "no effect": "cyan"}
 GREEN = "bold green"
 TOLD = ("violated", "refuted", "differs", "open")
-"""The answers that have something to be explained."""
+"""The outcomes whose explanation is printed."""
 
 
 def in_words(verdict: str) -> str:
-    """A verdict as a whole phrase: the registry's "holds up to" leaves out the bound."""
+    """Return a verdict as a complete phrase: "holds up to" becomes "holds up to a bound"."""
     return "holds up to a bound" if verdict == "holds up to" else verdict
 
 
 def styled(verdict: str) -> Cell:
-    """A verdict in its colour."""
+    """Return a verdict as coloured text."""
     from rich.text import Text
 
     return Text(in_words(verdict), style=STYLES.get(verdict, GREEN))
 
 
 def table(rows: Sequence[Decided]) -> list[list[Cell]]:
-    """A line for each row, headed."""
+    """Return the cells of the summary table: a header, and one line for each row."""
     lines: list[list[Cell]] = [["row", "about", "verdict", "steps", "engine", "time"]]
     for found in rows:
         shown = found.refuting
@@ -46,7 +46,7 @@ def table(rows: Sequence[Decided]) -> list[list[Cell]]:
 
 
 def details(found: Decided) -> Iterator[str]:
-    """A row in full: what it says, on what the verdict rests, and why."""
+    """Yield the full report on a row: its statement, verdict, assumptions, evidence and explanation."""
     row = found.row
     if row.question:
         yield f"{row.id}: {row.question}"
@@ -93,7 +93,7 @@ def as_json(
     kind: str, rows: Sequence[Decided], differences: Sequence[Difference] | None, *, quick: bool, complete: bool,
     code: int, witnesses: Mapping[str, str],
 ) -> dict[str, Any]:  # fmt: skip
-    """The JSON object of the command; `witnesses` are traces that were written, by row."""
+    """Build the command's JSON object. `trace_paths` maps row ids to the counterexample files that were written."""
     fields = ("id", "field", "expected", "found")
     return VERDICTS.document(
         kind=kind,
@@ -106,7 +106,7 @@ def as_json(
 
 
 def row_json(found: Decided, written: str | None) -> dict[str, Any]:
-    """One row as a JSON object."""
+    """Convert a decided row to a JSON object. `written` is the path of its newly written trace, if any."""
     row, shown = found.row, found.refuting
     kept = committed(row.id) if found.verdict == "refuted" else None
     return {
@@ -138,7 +138,7 @@ def row_json(found: Decided, written: str | None) -> dict[str, Any]:
 
 
 def evidence_json(carried: Carried) -> dict[str, Any]:
-    """One run as a JSON object."""
+    """Convert an executed piece of evidence to a JSON object."""
     evidence, ran = carried.evidence, carried.ran
     return {
         "run": evidence.run,

@@ -1,4 +1,7 @@
-"""A row of the registry: a claim of a paper or a variant of a reading, what is expected of it, and its evidence."""
+"""The data classes of the registry of verdicts: rows, their evidence, and the expected outcomes.
+
+A *row* is a *claim*, which is a statement of a paper, or a *reading*, which interprets an ambiguous step of it.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,7 @@ import shlex
 from dataclasses import dataclass, field
 
 ENGINES = ("check", "prove", "bounded", "compare", "behaviour", "minimal", "sizes", "seek", "tlc", "study")
-"""The possible first words of a run. All but `behaviour` are commands of precede."""
+"""The possible first words of an evidence command. All but `behaviour` are commands of precede."""
 
 ASPECTS = ("causal order", "delivery", "exactness", "false waits", "size bound")
 """The aspects on which a reading gets separate verdicts."""
@@ -23,7 +26,7 @@ SENSES = {
 WORDS = (
     "holds", "violated", "incomplete", "not applicable", "proved", "refuted", "open", "same", "differs", "failed",
 )  # fmt: skip
-"""What an engine can answer, beside a figure."""
+"""The possible outcomes of an engine, apart from a measured figure."""
 
 _EXPECTATION = re.compile(rf"(?P<verdict>{'|'.join(WORDS)})(?: (?P<steps>\d+))?|(?P<figure>\d+)|(?P<unknown>.*\?)")
 
@@ -41,14 +44,14 @@ class Expected:
 
     @property
     def text(self) -> str:
-        """As it is written in the registry: "violated 6", "holds" or "9"."""
+        """The notation of the registry: "violated 6", "holds" or "9"."""
         if self.figure is not None:
             return str(self.figure)
         return self.verdict if self.steps is None else f"{self.verdict} {self.steps}"
 
 
 def parse_expected(text: str) -> Expected | None:
-    """Parse an expectation such as "violated 6"; None if the text is not one."""
+    """Parse an expectation such as "violated 6"; return None if the string is not one."""
     found = _EXPECTATION.fullmatch(text)
     if found is None:
         return None
@@ -61,11 +64,11 @@ def parse_expected(text: str) -> Expected | None:
 
 @dataclass(frozen=True)
 class Evidence:
-    """One run of an engine: the words of the command, and what it must say of each thing asked.
+    """A command line (`run`), with the outcome that it must give for each named property (`expect`).
 
-    `repair` marks a run that shows what restores a refuted statement, and `other_reading` one that shows the statement
-    under another reading than the one the verdict is about; neither decides the row. `asks` says which
-    aspect something asked is about, where its name does not say it. `against` is the other side of `behaviour`.
+    `repair` marks a command that shows how to fix a refuted statement, and `other_reading` one that checks the
+    statement under another reading than the verdict's; neither decides the row. `asks` maps a property to its aspect if
+    the name does not imply it. `against` is the second problem of a `behaviour` comparison.
     """
 
     run: str
@@ -78,13 +81,13 @@ class Evidence:
 
     @property
     def engine(self) -> str:
-        """The first word of the run; "silence" for `check --silence`, which judges no properties."""
+        """The first word of the command; "silence" for `check --silence`, which measures sender starvation."""
         words = self.run.split()
         return "silence" if "--silence" in words else words[0]
 
     @property
     def decides(self) -> bool:
-        """Whether it is about the statement itself, in the reading of the row."""
+        """Whether this evidence counts towards the verdict, being about neither a repair nor another reading."""
         return not (self.repair or self.other_reading)
 
     @property
@@ -94,12 +97,12 @@ class Evidence:
 
     @property
     def arguments(self) -> list[str]:
-        """The words after the first."""
+        """The command's arguments, without its first word."""
         return shlex.split(self.run)[1:]
 
     @property
     def command(self) -> str | None:
-        """The command that repeats it alone; None for `behaviour`, which only the registry has."""
+        """The shell command that reproduces this evidence; None for `behaviour`, which exists only in the registry."""
         if self.engine == "behaviour":
             return None
         if self.engine in ("check", "bounded", "seek"):
@@ -111,13 +114,12 @@ class Evidence:
 
 @dataclass(frozen=True)
 class Row:
-    """A claim (its id starts with C-) or a variant of a reading (such as KS-3a).
+    """A claim (its id starts with C-) or a reading (such as KS-3a), with its evidence.
 
-    `about` is the model that it is a statement about. `verdict` is what the registry expects. `claimed` names the
-    properties that decide it, where they are not those that the model's paper claims. `sense` is one of SENSES, or
-    empty; `reading` says how the paper is read for this verdict, where that is a choice; `compares` names models beside
-    `about` that the statement is about; `derivation` is the test that derives a refutation a second time, from the
-    pseudo-code of the paper and with no code of precede.
+    `about` is its model, and `compares` any further models that it concerns. `verdict` is the expected verdict, and
+    `sense` one of `VERDICT_QUALIFIERS` or empty. `claimed` overrides the properties that decide it, by default those
+    that the paper claims. `reading` says how we interpret the paper, if there is a choice. `derivation` is a test that
+    derives a refutation again from the paper's pseudo-code, without code of precede.
     """
 
     id: str
@@ -138,10 +140,10 @@ class Row:
 
     @property
     def is_claim(self) -> bool:
-        """Whether it is a statement of a paper; otherwise it is a way to read one."""
+        """Whether this is a statement of a paper, rather than a reading."""
         return self.id.startswith("C-")
 
     @property
     def deciding(self) -> tuple[Evidence, ...]:
-        """The evidence that decides it: all but that of a repair, or of another reading."""
+        """The evidence that counts towards the verdict: all except that about a repair or another reading."""
         return tuple(evidence for evidence in self.evidence if evidence.decides)

@@ -1,4 +1,4 @@
-"""The runs that refute: a trace, a picture and a scripted scenario for each refuted row, kept in witnesses/."""
+"""Writes and finds the stored counterexample of each refuted claim or reading: a trace, a scenario and a diagram."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ from ..trace import Trace, write_trace
 from .deciding import Decided
 
 FOLDER = Path(__file__).parent / "witnesses"
-"""Those that come with precede."""
+"""The folder of the counterexamples that ship with precede."""
 
 
 def committed(id: str) -> Path | None:
-    """The trace that comes with the row; None if there is none."""
+    """Return the path of the shipped trace for the row `id`; None if there is none."""
     file = FOLDER / f"{id}.json"
     return file if file.is_file() else None
 
 
 def witness_of(found: Decided) -> Trace | None:
-    """The refuting run, taken again by the model; None where the row is not refuted by a run."""
+    """Execute and record the counterexample of a row; return None if no run refutes it."""
     shown = found.refuting
     if found.verdict != "refuted" or shown is None or shown[2].trace is None:
         return None
@@ -29,7 +29,7 @@ def witness_of(found: Decided) -> Trace | None:
 
 
 def write_witness(found: Decided, folder: Path) -> Path | None:
-    """Write ID.json, ID.txt and ID.svg of a refuted row, and return the first; None where there is no run to show."""
+    """Write ID.json, ID.txt and ID.svg for a refuted row, and return the first; None if it has no counterexample."""
     trace = witness_of(found)
     if trace is None:
         return None

@@ -15,23 +15,23 @@ from .tools import Tools
 
 @dataclass(frozen=True)
 class Silences:
-    """The longest silences while the others send up to `later` messages."""
+    """`precede check --silence`: measures how long a sender can starve while the others send up to `later` messages."""
 
     question: Question
     later: int
 
     @property
     def key(self) -> object:
-        """The question."""
+        """The identity of the task: the problem and the number of later sends."""
         return "silence", key_of(self.question), self.later
 
     @property
     def bound(self) -> str:
-        """The runs measured."""
+        """A description of the measured runs."""
         return f"{assumptions(self.question.bounds)}; then up to {self.later} sends during the silence"
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Measure. The names are "silence ends", "others cannot prolong it" and "rounds with K sends" for each K."""
+        """Measure. The outcomes are "silence ends", "others cannot prolong it" and "rounds with K sends" for each K."""
         from ..analyses.silence import measure_silence
 
         found = measure_silence(self.question.calls, self.later, on_progress=tools.show)

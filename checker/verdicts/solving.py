@@ -1,4 +1,4 @@
-"""Evidence from other engines: Z3 (`prove`, `bounded`, `minimal`), TLC (`tlc --all`) and simulation (`study`)."""
+"""Tasks that produce evidence with Z3 (`prove`, `bounded`, `minimal`), TLC (`tlc --all`) or simulation (`study`)."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 def require_claims(ids: tuple[str, ...]) -> None:
-    """Raises UsageError where one is no claim of `precede prove`."""
+    """Raise UsageError if an id is not a claim that `precede prove` knows."""
     from precede.proofs.catalog import by_id
 
     try:
@@ -39,7 +39,7 @@ def require_claims(ids: tuple[str, ...]) -> None:
 
 
 def prover_of(tools: Tools) -> Prover:
-    """The session's prover, which proves shared lemmas only once."""
+    """Return the session's prover, which proves shared lemmas only once."""
     from precede.proofs.conditions import SECONDS
     from precede.proofs.proving import Prover
 
@@ -52,21 +52,21 @@ def prover_of(tools: Tools) -> Prover:
 
 @dataclass(frozen=True)
 class Prove:
-    """`precede prove`: claims for any number of processes and messages."""
+    """`precede prove`: proves or refutes claims for any number of processes and messages."""
 
     ids: tuple[str, ...]
 
     @property
     def key(self) -> object:
-        """The claims."""
+        """The identity of the task: the claim ids."""
         return "prove", self.ids
 
     @property
     def bound(self) -> None:
-        """Any number of processes and messages."""
+        """None, because a proof has no bound."""
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Prove or refute them; what they rest on is decided once in a session."""
+        """Prove or refute the claims. Lemmas that they share are proved once in a session."""
         from precede.proofs.catalog import ON_PAPER, by_id
 
         started = time.perf_counter()
@@ -81,7 +81,7 @@ class Prove:
 
 @dataclass(frozen=True)
 class BoundedRuns:
-    """`precede bounded`: Z3 looks for a shortest violation among all runs of so many steps."""
+    """`precede bounded`: bounded model checking with Z3, which finds a shortest violation within `steps` steps."""
 
     calls: ModelCalls
     bounds: Bounds
@@ -91,16 +91,16 @@ class BoundedRuns:
 
     @property
     def key(self) -> object:
-        """The model and the runs."""
+        """The identity of the task: the model, its readings and the bounds."""
         return "bounded", key_of(Question(self.calls, self.bounds, ())), self.steps, self.sends
 
     @property
     def bound(self) -> str:
-        """The runs that are formulas."""
+        """A description of the encoded runs."""
         return f"runs of at most {self.steps} steps of {assumptions(self.bounds)}"
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Search."""
+        """Search for violations of the named properties, at increasing depth."""
         from ..symbolic.bounded_search import search_steps
 
         question = Question(self.calls, self.bounds, tuple(names))
@@ -128,7 +128,7 @@ class BoundedRuns:
 
 @dataclass(frozen=True)
 class SmallestSets:
-    """`precede minimal`: the smallest sets of facts with which causal order is kept. The name asked is `minimal`."""
+    """`precede minimal`: finds the smallest sets of facts that ensure causal order. Its one outcome is "minimal"."""
 
     calls: ModelCalls
     bounds: Bounds
@@ -138,17 +138,17 @@ class SmallestSets:
 
     @property
     def key(self) -> object:
-        """The model and the runs."""
+        """The identity of the task: the model, its readings, the bounds and the sample."""
         return "minimal", key_of(Question(self.calls, self.bounds, ())), self.more, self.sample, self.seed
 
     @property
     def bound(self) -> str:
-        """The runs up to the states and copies."""
+        """A description of the runs whose states and copies are examined."""
         sample = f"{self.sample:,} pasts, drawn at random, of " if self.sample else ""
         return sample + assumptions(self.bounds)
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Optimise."""
+        """Compute the smallest sets, and compare them with the facts that the model keeps."""
         from ..symbolic.minimal import minimal
 
         started = time.perf_counter()
@@ -163,22 +163,22 @@ class SmallestSets:
 
 @dataclass(frozen=True)
 class Tlc:
-    """`precede tlc --all RUN`: a run of the manifest, by TLC, on the specification."""
+    """`precede tlc --all RUN`: runs TLC on one configuration of tla/manifest.toml."""
 
     name: str
 
     @property
     def key(self) -> object:
-        """The run."""
+        """The identity of the task: the name of the configuration."""
         return "tlc", self.name
 
     @property
     def bound(self) -> str:
-        """The bounds of the run in the manifest."""
+        """A description of the configuration's bounds."""
         return assumptions(self.listed().bounds)
 
     def listed(self) -> ListedRun:
-        """The run in the manifest. Raises UsageError where there is none of this name."""
+        """Return the configuration from the manifest. Raises UsageError if none has this name."""
         from ..tlc.manifest import manifest
 
         run = next((run for run in manifest() if run.name.lower() == self.name.lower()), None)
@@ -187,7 +187,7 @@ class Tlc:
         return run
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Let TLC do it. Everything is incomplete without Java, and where TLC, precede and the manifest differ."""
+        """Run TLC. All outcomes are incomplete without Java, or if TLC, precede and the manifest disagree."""
         from ..analyses.tlc_runs import carry_out
 
         run, started = self.listed(), time.perf_counter()
@@ -208,7 +208,7 @@ class Tlc:
 
 @dataclass(frozen=True)
 class Study:
-    """`precede study NAME`: a simulation on Spark, judged by the claims of its paper at the base point."""
+    """`precede study NAME`: simulates a paper's base experiment on Spark, and evaluates the paper's claims on it."""
 
     name: str
     scale: float
@@ -216,16 +216,16 @@ class Study:
 
     @property
     def key(self) -> object:
-        """The study and its size."""
+        """The identity of the task: the study and its size."""
         return "study", self.name, self.scale, self.seeds
 
     @property
     def bound(self) -> str:
-        """The size of the simulation."""
+        """A description of the size of the simulation."""
         return f"simulation at {self.scale:g} of the paper's size, {self.seeds} seeds"
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Simulate in a folder that goes away, and judge."""
+        """Simulate in a temporary folder, and evaluate the claims."""
         from ..pipeline.study.claims import judged
         from ..pipeline.study.job import run_points
         from ..pipeline.study.keeping import load_rows, open_study

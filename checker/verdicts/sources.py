@@ -1,7 +1,7 @@
 """Which papers we read, and what their algorithms assume.
 
 A claim is never called refuted if we did not read its paper or had to reconstruct the algorithm. `is_second_hand`
-identifies such rows for `deriving`.
+identifies such rows of the registry for the module `rules`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from .rows import Row
 
 
 class Paper(NamedTuple):
-    """A paper that was read in full, and what of it could not be read."""
+    """A paper that we read in full. `read` describes our copy of it, including what it lacks."""
 
     title: str
     read: str
@@ -41,28 +41,28 @@ PAPERS = {
         "the paper in full, as a text converted by machine",
     ),
 }
-"""The papers that were read, by how the ids of their claims begin."""
+"""The papers that we read, by the prefix of their claims' ids."""
 
 SECOND_HAND = {
     "found": "is known from public texts and code, not from its paper",
     "reconstructed": "is reconstructed from abstracts and summaries of its paper",
 }
-"""How we know an algorithm whose paper was not read, by how the status of the model begins."""
+"""Our source for an algorithm whose paper we did not read, by the prefix of the model's `status`."""
 
 
 def paper_of(row: Row) -> Paper | None:
-    """The paper that makes the claim; None where it was not read, and for a reading."""
+    """Return the paper that makes the claim; None if we did not read it, or if the row is a reading."""
     return next((paper for prefix, paper in PAPERS.items() if row.id.startswith(prefix)), None)
 
 
 def read_for(row: Row) -> str:
-    """What was read for a claim, as a text: of its paper, and of those of other algorithms that it is about."""
+    """Describe what we read for a claim: its paper, and our sources for the other algorithms that it is about."""
     paper = paper_of(row)
     return "; ".join(text for text in (paper.read if paper else "", second_hand(row)) if text)
 
 
 def second_hand(row: Row) -> str:
-    """How we know those algorithms of the row whose papers were not read; empty where there are none."""
+    """Describe our sources for the row's algorithms whose papers we did not read; "" if there are none."""
     texts = {name: _text(_status(name)) for name in (row.about, *row.compares)}
     return "; ".join(f"{name} {text}" for name, text in texts.items() if text)
 
@@ -72,12 +72,12 @@ def _text(status: str) -> str:
 
 
 def assumed_by_paper(row: Row) -> str:
-    """What the algorithm that the row is about assumes, by its source."""
+    """Return the assumptions of the row's algorithm, according to its source."""
     return CATALOG[row.about.partition("@")[0]].assumes
 
 
 def is_second_hand(row: Row) -> bool:
-    """Whether a failure may be our fault: we did not read the paper, or reconstructed an algorithm of the row.
+    """Return whether a failure may be our fault: we did not read the paper, or reconstructed an algorithm of the row.
 
     A reading of our own reconstruction claims nothing about a paper, so it can be refuted.
     """

@@ -1,4 +1,5 @@
-"""The interface of a task, and the progress display and caches that tasks share."""
+"""The interface of a *task*, which executes one evidence command of the registry; its results; and its shared
+context."""
 
 from __future__ import annotations
 
@@ -13,12 +14,12 @@ from .outcomes import Ran
 from .rows import Evidence, Row
 
 SEEDS = 3
-"""Seeds of Z3 that must agree, as in `precede prove`."""
+"""The number of Z3 seeds that must agree, as in `precede prove`."""
 
 
 @dataclass
 class Tools:
-    """Shared by all runs of a session. `on_text` shows a progress line; `kept` holds the engines' caches."""
+    """State shared by all tasks of a session: `on_text` shows a progress line, and `caches` serves the engines."""
 
     on_text: Callable[[str], None] = lambda text: None
     seeds: int = SEEDS
@@ -35,18 +36,18 @@ class Tools:
 
 
 class Task(Protocol):
-    """A run that can be shared: tasks of the same `key` are one run, which is asked for all their names."""
+    """One execution of an engine. Tasks with equal keys are executed once, for the union of their property names."""
 
     @property
     def key(self) -> object:
-        """Identifies the run: tasks with equal keys share it."""
+        """The identity of the task: tasks with equal keys share one execution."""
 
     @property
     def bound(self) -> str | None:
-        """The runs that its answers are about; None for any number of processes and messages."""
+        """A description of the runs that its outcomes cover; None for any number of processes and messages."""
 
     def run(self, names: Sequence[str], tools: Tools) -> Ran:
-        """Carry it out."""
+        """Execute the task, and return an outcome for each of the property `names`."""
 
 
 TaskOf = Callable[[Row, Evidence], Task]

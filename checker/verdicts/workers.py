@@ -1,4 +1,4 @@
-"""Runs the evidence in several forked processes."""
+"""A pool of forked worker processes that execute the registry's tasks in parallel."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ if TYPE_CHECKING:
     from ..trace import Trace
 
 MOST = 8
-"""The most worker processes, since each needs the memory of a whole search."""
+"""The maximum number of worker processes, since each needs the memory of a whole search."""
 TICK = 0.5
 """Seconds between two progress updates."""
 PATIENCE = 5.0
-"""Seconds that a process gets to end what it has started itself, such as Java."""
+"""The time that a worker gets to terminate its own subprocesses, such as Java."""
 
 
 @dataclass(frozen=True)
 class Job:
-    """One run for a worker: `text` describes it, `carry_out` does it, and `trace_of` recomputes a trace.
+    """One task for a worker: `text` describes it, `execute` runs it, and `trace_of` recomputes a trace.
 
     Jobs of one `group` go to the same worker, so that they can share its caches.
     """
@@ -41,19 +41,19 @@ class Job:
 
 
 def processes_for(jobs: int) -> int:
-    """The number of processes to use for `jobs` jobs; 1 means no workers."""
+    """Return the number of processes to use for `jobs` jobs; 1 means no workers."""
     if not can_fork():
         return 1
     return max(1, min(MOST, processors(), jobs // 5))
 
 
 class Workers:
-    """Processes that carry out jobs. As a context it ends them."""
+    """Forked processes that execute jobs. Use it as a context manager, which terminates them."""
 
     def __init__(
         self, jobs: Sequence[Job], count: int, on_text: Callable[[str], None], on_found: Callable[[int, Ran], None]
     ) -> None:
-        """Start `count` workers. `on_found` receives each result as soon as it arrives."""
+        """Start `count` workers. `on_result` receives each result as soon as it arrives."""
         self._jobs = jobs
         self._on_text = on_text
         self._on_found = on_found
@@ -140,7 +140,7 @@ class _Worker:
         self.hearing: TextIO = os.fdopen(hearing, encoding="utf-8")
 
     def give(self, job: int) -> None:
-        """Send a job to the worker. If it has died, `Workers` notices when it waits for the answer."""
+        """Send a job to the worker. If it has died, `WorkerPool` notices when it waits for the result."""
         self.job, self.since = job, time.monotonic()
         with suppress(BrokenPipeError):
             self._asking.write(f"{job}\n")
@@ -154,7 +154,7 @@ class _Worker:
             os.kill(self._process, signal.SIGTERM)
 
     def end(self) -> None:
-        """Wait for the worker to end, and kill it after `PATIENCE` seconds."""
+        """Wait for the worker to exit, and kill it after `SHUTDOWN_SECONDS`."""
         patient_until = time.monotonic() + PATIENCE
         with suppress(BrokenPipeError):
             self._asking.close()
@@ -166,9 +166,9 @@ class _Worker:
 
 
 def _serve(jobs: Sequence[Job], asked: int, telling: int) -> None:
-    """Carry out the jobs that are asked for until there are no more. Never returns."""
+    """Execute the jobs whose numbers arrive on the job pipe, until it is closed. Never returns."""
     try:
-        os.setsid()  # Ctrl-C is for the process that asks
+        os.setsid()  # only the main process handles Ctrl-C
         for number in (signal.SIGTERM, signal.SIGHUP):
             signal.signal(number, signal.SIG_DFL)
         second_process.alone = True

@@ -1,4 +1,5 @@
-"""How the specifications say what the models say, where it is not the same value under the same name."""
+"""State mappings for the models whose TLA+ specification names or structures values differently from the Python
+code."""
 
 from __future__ import annotations
 
@@ -9,6 +10,6 @@ from .papers import SHAPES as PAPERS
 from .variants import SHAPES as VARIANTS
 
 SHAPES: dict[str, Shape] = {**PAPERS, **VARIANTS, **CASES, **BASELINES}
-"""The shapes by model; a model that is not here has the plain one."""
+"""The state mapping of each model; a model that is not listed uses the default mapping."""
 
 __all__ = ["SHAPES"]

@@ -1,4 +1,4 @@
-"""The baselines, and the two ends of every comparison."""
+"""Maps Python states and control information to TLA+ values for SES, BSS with groups, Kim-Kim, Psync and the oracle."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ..values import Value, function, record
 
 
 def _vectors(pairs: Any, processes: int = 0) -> Value:
-    """V of SES, a function from destinations to vectors, from its pairs."""
+    """Map the pairs of SES's V to a function from destinations to vectors."""
     return function(pairs)
 
 
@@ -22,7 +22,7 @@ def _ses_control(control: Any, processes: int) -> Value:
 
 
 def _clocks(V: Any, processes: int = 0) -> Value:
-    """V[g][x] for each group g and each member x of it; vectors of the model have all processes."""
+    """Map to V[g][x] for each group g and each member x of g; the model's vectors cover all processes."""
     return function((g, function((x, V_g[x - 1]) for x in g)) for g, V_g in V)
 
 
@@ -32,7 +32,7 @@ def _kimkim_variables(state: Any) -> Image:
 
 
 def _psync_variables(state: Any) -> Image:
-    """G without the number of participants, its messages with those that they name."""
+    """Map Psync's graph G to its messages, each with those that it names; omit the participant count."""
     return {"G": frozenset(record(msg=value_of(message), named=value_of(named)) for message, named in state.G)}
 
 

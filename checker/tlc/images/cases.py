@@ -1,4 +1,7 @@
-"""The special cases of KS, Section 7.1, and Mattern-Fuenfrocken."""
+"""Maps Python states and control information to TLA+ values for the special cases of KS and for Mattern-Fuenfrocken.
+
+The special cases (Kshemkalyani and Singhal, Section 7.1) are serialised broadcast and multicast, and the hierarchy.
+"""
 
 from __future__ import annotations
 
@@ -12,13 +15,13 @@ from ..values import Value, function, record
 
 
 def _broadcast_variables(state: Any) -> Image:
-    """`turn` is a number at every process, with `holds` for having the token."""
+    """Map a state. In TLA+, `turn` is always a number, and `holds` says whether the process has the token."""
     own = frozenset(record(msg=message_value(p.message), t=p.control[0], last=p.control[1]) for p in state.own)
     return {**fields_of(state), "holds": state.turn is not None, "turn": state.turn or 0, "own": own}
 
 
 def _stamp(control: Any, processes: int) -> Value:
-    """What a broadcast and the token carry: a number and a pair."""
+    """Map the control information of a broadcast or the token: a number and a pair."""
     t, last = control
     return record(t=t, last=last)
 
@@ -29,7 +32,7 @@ def _multicast_variables(state: Any) -> Image:
 
 
 def _mf_variables(state: Any) -> Image:
-    """OUT as a sequence of [msg, to]; INBOX for IN, a word of TLA+; unreleased for held, a history variable there."""
+    """Map a state. IN becomes INBOX (IN is a TLA+ keyword), and held becomes unreleased (held is taken)."""
     OUT = tuple(record(msg=message_value(message), to=part) for message, part in state.OUT)
     return {"OUT": OUT, "waiting": state.waiting, "INBOX": value_of(state.IN), "unreleased": state.held}
 
@@ -40,7 +43,7 @@ def _mf_signal(control: Any, processes: int) -> Value:
 
 
 def _zoned_variables(state: Any) -> Image:
-    """One function on the zones of the process for each part of its state; members go by their own ids."""
+    """Map each part of the state to a function on the process's zones, with global process ids."""
     ordered = {zone: member.process for zone, member in state.zones if isinstance(member.process, KSState)}
     return {
         "sent": function((zone, member.sent) for zone, member in state.zones),
@@ -61,7 +64,7 @@ def _zoned_control(control: Any, processes: int = 0) -> Value:
 
 
 def _log(log: Iterable[Any], zone: Iterable[int]) -> Value:
-    """A log of KS in a zone, whose members are numbered there."""
+    """Map a KS log of one zone, translating the zone's member numbers to global process ids."""
     ids = sorted(zone)
     return frozenset(record(s=ids[s - 1], t=t, D=frozenset(ids[d - 1] for d in D)) for (s, t), D in log)
 

@@ -1,4 +1,7 @@
-"""RST, KS, Jang, GK and SA."""
+"""Maps Python states and control information to TLA+ values for the main algorithms: RST, KS, Jang and GK.
+
+Variables have the papers' names. SA uses the default mapping.
+"""
 
 from __future__ import annotations
 
@@ -10,17 +13,17 @@ from ..values import Value, record
 
 
 def entries(log: Iterable[Any], processes: int = 0) -> Value:
-    """A log, {[s, t, D]}, from its entries ((s, t), D)."""
+    """Map a KS log with the entries ((s, t), D) to a set of records [s, t, D]."""
     return frozenset(record(s=s, t=t, D=D) for (s, t), D in log)
 
 
 def ks_variables(state: Any) -> Image:
-    """clock and SR as they are, LOG as a set of records."""
+    """Map a KS state: clock and SR unchanged, LOG as a set of records."""
     return {"clock": state.clock, "SR": state.SR, "LOG": entries(state.LOG)}
 
 
 def _components(CI: Iterable[Any], processes: int) -> Value:
-    """CI[k] is the set of [t, D] for the tuples (k, t, D)."""
+    """Map the tuples (k, t, D) of CI to a sequence in which CI[k] is a set of records [t, D]."""
     tuples = list(CI)
     return tuple(frozenset(record(t=t, D=D) for k, t, D in tuples if k == sender) for sender in range(1, processes + 1))
 
@@ -34,7 +37,7 @@ def _jang_control(control: Any, processes: int) -> Value:
 
 
 def _gk_control(control: Any, processes: int) -> Value:
-    """A vector that is not carried is all 0."""
+    """Map GK's control information; an omitted vector becomes all zeros."""
     zero = (0,) * processes
     return record(SP=control.SP, SC=control.SC, MCV=control.MCV or zero, ECV=control.ECV or zero)
 

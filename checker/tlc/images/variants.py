@@ -1,4 +1,4 @@
-"""The variants of KS."""
+"""Maps Python states and control information to TLA+ values for the variants of the Kshemkalyani-Singhal algorithm."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from .papers import entries, ks_variables
 
 
 def _arrival_variables(state: Any) -> Image:
-    """Those of KS, and the buffer as a set of [msg, O]."""
+    """Map the KS variables, and the arrival buffer as a set of records [msg, O]."""
     waiting = (record(msg=message_value(copy.packet.message), O=entries(copy.packet.control)) for copy in state.buffer)
     return {**ks_variables(state.ks), "buffer": frozenset(waiting)}
 
@@ -24,7 +24,7 @@ def _numbered(control: Any, processes: int) -> Value:
 
 
 def _differences_variables(state: Any) -> Image:
-    """told and heard are a log for each process."""
+    """Map a state of ks-differences, in which `told` and `heard` hold one log for each process."""
     told, heard = (tuple(map(entries, logs)) for logs in (state.told, state.heard))
     return {**_arrival_variables(state), "told": told, "heard": heard}
 
