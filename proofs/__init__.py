@@ -1,1 +1,1 @@
-"""Z3 proofs for any number of processes and messages."""
+"""Hand-written Z3 proofs of the papers' theorems, for any number of processes and messages."""

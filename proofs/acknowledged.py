@@ -1,9 +1,10 @@
-"""Acknowledgements by the transport: Mattern, Fuenfrocken, LNCS 938, 1995, in the form of models/README.md (KS-28b,
-MF-1a, MF-2a, MF-3a), as a transition system for any number of processes. Messages carry nothing.
+"""Proof that transport acknowledgements give causal order without control information, for any number of processes.
 
-A process puts what it sends into OUT, which its transport empties in order: the next message when the last one is
-acknowledged. The receiver's transport puts what arrives into IN, and acknowledges; the application takes it from IN in
-the order of arrival.
+The algorithm is that of Mattern and Fuenfrocken (LNCS 938, 1995), with the readings KS-28b, MF-1a, MF-2a and MF-3a. A
+process queues its messages in the buffer OUT. Its transport transmits the next one when the previous one is
+acknowledged. The receiver's transport appends each arrival to the buffer IN and acknowledges it; the application takes
+messages from IN in order. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the
+shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -28,8 +29,8 @@ LABELS = ("s2", "a2", "d1")
 
 @dataclass(frozen=True)
 class Buffers:
-    """pasts: what happened, to the applications. transmitted(m): m has left OUT; arrived(m): it has been put into IN;
-    acknowledged(m): its sender knows that. ahead(m, n): m came into the IN of n before n."""
+    """The state. pasts: the applications' causal pasts. transmitted(m): m has left OUT. arrived(m): m has entered IN.
+    acknowledged(m): its sender knows of the arrival. ahead(m, n): m entered the same IN before n."""
 
     pasts: Pasts
     transmitted: Relation
@@ -39,32 +40,32 @@ class Buffers:
 
 
 def some_state() -> Buffers:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     one = lambda name: Function(name, Message, Bool)  # noqa: E731
     ahead = Function("ahead", Message, Message, Bool)
     return Buffers(some_pasts(), one("transmitted"), one("arrived"), one("acknowledged"), ahead)
 
 
 def initial(s: Buffers) -> z3.BoolRef:
-    """Nothing has happened, and the buffers are empty."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     nothing = Not(Or(s.transmitted(m), s.arrived(m), s.acknowledged(m)))
     return And(s.pasts.initially(), ForAll([m], nothing), ForAll([m, n], Not(s.ahead(m, n))))
 
 
 def send(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """s1: the application of i sends M, which goes to the end of OUT."""
+    """Return the action s1: the application of i appends M to OUT."""
     return Action("send", And(s.pasts.may_send(i, M), to_one(M)), replace(s, pasts=s.pasts.after_send(i, M)))
 
 
 def transmit(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """s2: the transport of i sends M, if all that i sent before is acknowledged."""
+    """Return the action s2: the transport of i transmits M once all earlier messages are acknowledged."""
     waits = steps("s2", ForAll([m], Implies(before(m, M), s.acknowledged(m))), BoolVal(True))
     guard = And(s.pasts.sent(M), sender(M) == i, Not(s.transmitted(M)), waits)
     return Action("transmission", guard, replace(s, transmitted=lambda m: Or(m == M, s.transmitted(m))))
 
 
 def arrive(s: Buffers, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """a1: M comes to the end of IN."""
+    """Return the action a1: M is appended to IN of j."""
     after = replace(
         s,
         arrived=lambda m: Or(m == M, s.arrived(m)),
@@ -74,21 +75,21 @@ def arrive(s: Buffers, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -
 
 
 def acknowledge(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """a2, a3: i hears that M has arrived."""
+    """Return the action a2, a3: i receives the acknowledgement of M."""
     there = steps("a2", s.arrived(M), s.transmitted(M))
     after = replace(s, acknowledged=lambda m: Or(m == M, s.acknowledged(m)))
     return Action("acknowledgement", And(there, sender(M) == i, Not(s.acknowledged(M))), after)
 
 
 def take(s: Buffers, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """d1: the application of j takes M, the head of IN."""
+    """Return the action d1: the application of j takes M from the head of IN."""
     head = ForAll([m], Implies(s.ahead(m, M), s.pasts.delivered(j, m, j)))
     guard = And(s.arrived(M), dest(M, j), Not(s.pasts.delivered(j, M, j)), steps("d1", head, BoolVal(True)))
     return Action("delivery", guard, replace(s, pasts=s.pasts.after_delivery(j, M)))
 
 
 def facts(s: Buffers) -> list[tuple[str, z3.BoolRef]]:
-    """What is in OUT and IN, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts about OUT and IN."""
     sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
     return [
         ("a message has one destination",
@@ -122,7 +123,7 @@ S = some_state()
 
 
 def has_arrived(s: Buffers, action: Action) -> list[tuple[str, z3.BoolRef]]:
-    """Whatever happened before M has arrived when M does."""
+    """Return the lemmas that all messages in the past of M have arrived when M arrives."""
     if action.name != "arrival":
         return []
     return [SENDER_ORDER, ("what happened before it has arrived", ForAll([m], Implies(hb(m, M), s.arrived(m))))]
@@ -147,7 +148,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the paper; of what is on its way, something can always move."""
+    """Yield the conditions for causal order, and that the heads of OUT and IN can always advance."""
     delivered = S.pasts.delivered
     yield delivered_in_order("acknowledged: M is delivered before M'", INDUCTION)
     first = ForAll([m], Implies(before(m, M), S.acknowledged(m)))
@@ -160,15 +161,15 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
 
 
 def one_on_its_way(steps: Steps) -> Iterable[Condition]:
-    """Of each sender, at most one message is transmitted and not acknowledged."""
+    """Yield the condition that each sender has at most one transmitted, unacknowledged message."""
     on_its_way = lambda m: And(S.transmitted(m), Not(S.acknowledged(m)))  # noqa: E731
     two = (*KNOWN, on_its_way(M1), on_its_way(M2), sender(M1) == sender(M2))
     yield Condition("acknowledged: one message of a sender is on its way", two, M1 == M2)
 
 
 def any_order() -> list[Condition]:
-    """MF-1b: the application takes any message from IN. 2 sends a to 3, which acknowledges it, then b, which 3 takes
-    first. The transport's steps are steps of their own here."""
+    """Refute causal order if the application may take any message from IN (MF-1b). Process 2 sends a to 3, which
+    acknowledges it, and then b, which 3 takes first. The transport's steps count as separate steps here."""
     w = world_of(a=(2, {3}), b=(2, {3}))
     two, three, a, b = w.process(2), w.process(3), w.message("a"), w.message("b")
     run = started(w, S, initial).through([

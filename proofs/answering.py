@@ -1,4 +1,4 @@
-"""Asking Z3 whether formulas have a model: yes, no, or no answer, which is never taken for "no"."""
+"""Check satisfiability with Z3; never treat `unknown` as `unsat`. Deadlines and Ctrl-C interrupt a running query."""
 
 from __future__ import annotations
 
@@ -19,21 +19,20 @@ TICK_SECONDS = 0.05
 
 
 class Undecided(Exception):
-    """Z3 gave no answer; `str(error)` is Z3's reason, such as "timeout" or "max. memory exceeded"."""
+    """Z3 returned `unknown`. The message is Z3's reason, such as "timeout" or "max. memory exceeded"."""
 
 
 class TimeIsUp(Undecided):
-    """There is no time left for the question."""
+    """The deadline passed before Z3 decided the query."""
 
 
 def has_model(
     solver: z3.Solver | z3.Optimize, deadline: float | None = None, assumed: Sequence[z3.BoolRef] = ()
 ) -> bool:
-    """Whether the formulas of a solver or an optimiser have a model in which the literals `assumed` are true.
+    """Return whether the solver's formulas are satisfiable with all literals in `assumed` true.
 
-    `deadline` is a time of `time.monotonic()`.
-    Raises TimeIsUp after the deadline and Undecided where Z3 does not know. Ctrl-C raises KeyboardInterrupt: Z3 by
-    itself would end the question only, and answer "unknown".
+    `deadline` is a `time.monotonic()` value. Raises DeadlineExceeded after it, and Undecided if Z3 returns `unknown`.
+    Ctrl-C raises KeyboardInterrupt; Z3 alone would only cancel the query and return `unknown`.
     """
     in_main_thread = threading.current_thread() is threading.main_thread()
     if in_main_thread:
@@ -54,15 +53,15 @@ def has_model(
             raise TimeIsUp("timeout")
         if not question.is_broken_off:
             raise Undecided(solver.reason_unknown() or "unknown")
-        # the handler of the signal has returned: the question is asked again
+        # the signal handler returned without raising: repeat the query
 
 
 @contextmanager
 def signals_between_questions() -> Iterator[None]:
-    """Within it, the handlers of Ctrl-C and of a request to terminate are called before and after questions only.
+    """Run the SIGINT and SIGTERM handlers only just before and after Z3 queries while this context is active.
 
-    A handler raises KeyboardInterrupt. In the midst of building formulas that could get lost: Python drops what is
-    raised while an object is deleted, and formulas are deleted all the time. A second signal is not kept back.
+    The handlers raise KeyboardInterrupt, which could get lost while formulas are built: Python ignores exceptions in
+    destructors, and formulas are destroyed all the time. A second signal is handled at once.
     """
     if threading.current_thread() is not threading.main_thread() or _kept_back:
         yield
@@ -83,27 +82,27 @@ def signals_between_questions() -> Iterator[None]:
 
 
 class KeptBack:
-    """Signals whose handlers are yet to be called."""
+    """Signals that have arrived and whose handlers have not run yet."""
 
     def __init__(self, handlers: dict[signal.Signals, Callable[[int, FrameType | None], Any]]) -> None:
         self._handlers = handlers
         self._arrived: list[int] = []
 
     def keep(self, number: int, frame: FrameType | None) -> None:
-        """The handler in the meantime."""
+        """Record a signal, as its temporary handler. A second signal runs the real handlers at once."""
         self._arrived.append(number)
         if len(self._arrived) > 1:
             self.deliver()
 
     def deliver(self) -> None:
-        """Call the handlers."""
+        """Run the original handlers of the recorded signals."""
         arrived, self._arrived = self._arrived, []
         for number in arrived:
             self._handlers[signal.Signals(number)](number, None)
 
 
 _kept_back: list[KeptBack] = []
-"""What `signals_between_questions` keeps back, if it is in use."""
+"""The signals deferred by `defer_signals`; an empty list outside that context."""
 
 
 def _deliver() -> None:
@@ -113,7 +112,7 @@ def _deliver() -> None:
 
 @dataclass(eq=False)
 class Question:
-    """One call of Z3; `is_broken_off` says that a signal has ended it."""
+    """One call of Z3. `is_interrupted` is set if a signal cancelled it."""
 
     solver: z3.Solver | z3.Optimize
     assumed: Sequence[z3.BoolRef] = ()
@@ -121,7 +120,7 @@ class Question:
 
 
 class Breaker:
-    """Stops Z3 when a signal arrives: Python calls the handler of a signal only after Z3 has come back."""
+    """A thread that interrupts Z3 on a signal, since Python runs signal handlers only after Z3 returns."""
 
     def __init__(self) -> None:
         self._current: Question | None = None
@@ -130,7 +129,7 @@ class Breaker:
         threading.Thread(target=self._listen, daemon=True).start()
 
     def watched(self, question: Question) -> z3.CheckSatResult:
-        """Z3's answer. Raises what a signal handler raises."""
+        """Run the query so that a signal can interrupt it. Propagates exceptions from signal handlers."""
         self._current = question
         before = signal.set_wakeup_fd(self._signals.fileno(), warn_on_full_buffer=False)
         try:
@@ -142,7 +141,7 @@ class Breaker:
     def _listen(self) -> None:
         while self._heard.recv(1):
             question = self._current
-            while question is not None and question is self._current:  # Z3 may not have begun: say it until it ends
+            while question is not None and question is self._current:  # Z3 may not have started yet: keep interrupting
                 question.is_broken_off = True
                 question.solver.ctx.interrupt()
                 time.sleep(TICK_SECONDS)
@@ -150,5 +149,5 @@ class Breaker:
 
 @cache
 def _breaker() -> Breaker:
-    """The one of this process."""
+    """Return the single `Interrupter` of this process."""
     return Breaker()

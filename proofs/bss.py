@@ -1,7 +1,8 @@
-"""Birman-Schiper-Stephenson, ACM TOCS 9(3), 1991, one group, in the form of models/README.md, as a transition system
-for any number of processes, with the readings of the model's defaults (BSS-1a, BSS-2a, BSS-5a).
+"""The Birman-Schiper-Stephenson (BSS) algorithm for one group (ACM TOCS 9(3), 1991) as a Z3 transition system.
 
-d2 is the delivery itself; the own copy is no step of its own.
+It covers any number of processes, with the model's default readings (interpretations of ambiguous steps) BSS-1a, BSS-2a
+and BSS-5a. Step d2 is the delivery itself, and the sender's own copy takes no separate step. Labels such as d1 are
+steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ LABELS = ("s1", "s2", "d1 sender", "d1 others", "d3")
 
 @dataclass(frozen=True)
 class BSS:
-    """pasts and senders: what happened. V(p, a): that of p. T(x, a): what the copies of x carry."""
+    """The state: ghost `pasts` and `senders`, the vector clock V(p, a) of p, and the timestamp T(x, a) of x."""
 
     pasts: Pasts
     senders: Senders
@@ -29,22 +30,22 @@ class BSS:
 
 
 def some_state() -> BSS:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return BSS(some_pasts(), some_senders(), Function("V", Process, Process, Int), Function("T", Message, Process, Int))
 
 
 def initial(s: BSS) -> z3.BoolRef:
-    """Nothing has happened, and all counters are 0."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(s.pasts.initially(), s.senders.initially(), ForAll([p, a], s.V(p, a) == 0))
 
 
 def to_all(M: z3.ExprRef) -> z3.BoolRef:
-    """M goes to all but its sender."""
+    """Return the formula: M goes to every process except its sender."""
     return ForAll([d], dest(M, d) == (d != sender(M)))
 
 
 def snd(s: BSS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M to all others."""
+    """Return the action in which i broadcasts M."""
 
     def V(a: z3.ExprRef) -> z3.ArithRef:
         return steps("s1", If(a == i, s.V(i, a) + 1, s.V(i, a)), s.V(i, a))
@@ -60,12 +61,12 @@ def snd(s: BSS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
 
 def in_transit(s: BSS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
+    """Return the formula: the copy of M to j is sent and not yet delivered."""
     return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
 
 
 def ready(s: BSS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> z3.BoolRef:
-    """d1: M is the next of its sender, and what its sender had delivered is delivered here."""
+    """Return d1: M is its sender's next message, and j has delivered all that the sender had."""
     i = sender(M)
     return And(
         steps("d1 sender", s.T(M, i) == s.V(j, i) + 1, BoolVal(True)),
@@ -74,14 +75,14 @@ def ready(s: BSS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> z3.
 
 
 def rcv(s: BSS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """j receives and delivers M."""
+    """Return the action in which j receives and delivers M."""
     V = lambda p, a: If(And(p == j, a == sender(M)), s.T(M, a), s.V(p, a))  # noqa: E731
     after = replace(s, pasts=s.pasts.after_delivery(j, M), V=steps("d3", V, s.V))
     return Action("delivery", And(in_transit(s, j, M), ready(s, j, M, steps)), after)
 
 
 def facts(s: BSS) -> list[tuple[str, z3.BoolRef]]:
-    """What the clocks count, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that relate the clocks to the causal pasts."""
     sent, past, delivered, count = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.senders.count
     return [
         *s.senders.facts(sent),

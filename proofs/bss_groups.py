@@ -1,8 +1,9 @@
-"""Birman-Schiper-Stephenson, ACM TOCS 9(3), 1991, overlapping groups, in the form of models/README.md, as a transition
-system for any number of processes and groups, with the readings of the model's defaults (BSS-1a, BSS-3a).
+"""The Birman-Schiper-Stephenson (BSS) algorithm for overlapping groups (ACM TOCS 9(3), 1991) as a Z3 transition system.
 
-A message goes to the other members of its group. `place(m)` is its place among its sender's messages in that group.
-d2 is the delivery itself; the own copy is no step of its own. `groups` are those whose vectors d3 merges (BSS-3c).
+It covers any number of processes and groups, with the default readings BSS-1a and BSS-3a. A message goes to the other
+members of its group; `place(m)` is its index among its sender's messages there. Step d2 is the delivery itself, and the
+sender's own copy takes no separate step. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts`
+defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -32,13 +33,13 @@ GROUPS = (
     ("a sender's messages in a group are in order",
      ForAll([m, n], Implies(And(before(m, n), group(m) == group(n)), place(m) < place(n)))),
 )  # fmt: skip
-"""What is given of groups and messages."""
+"""The axioms about groups and their messages."""
 
 
 @dataclass(frozen=True)
 class BSSGroups:
-    """pasts: what happened; count(a, g): messages of a in g sent; nth(a, g, v): the v-th of them. V(p, g, a): that of
-    p. T(x, g, a): what the copies of x carry."""
+    """The state. Ghosts: pasts; count(a, g), the number of messages of a in g; nth(a, g, v), the v-th of them. V(p, g,
+    a): the vector clock of p for group g. T(x, g, a): the timestamps that x carries."""
 
     pasts: Pasts
     count: Number
@@ -48,7 +49,7 @@ class BSSGroups:
 
 
 def some_state() -> BSSGroups:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return BSSGroups(
         some_pasts(),
         Function("count_in", Process, Group, Int),
@@ -59,12 +60,12 @@ def some_state() -> BSSGroups:
 
 
 def initial(s: BSSGroups) -> z3.BoolRef:
-    """Nothing has happened, and all counters are 0."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(s.pasts.initially(), ForAll([p, g, a], And(s.count(a, g) == 0, s.V(p, g, a) == 0)))
 
 
 def snd(s: BSSGroups, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M to its group."""
+    """Return the action in which i sends M to its group."""
     k = group(M)
 
     def V(g: z3.ExprRef, a: z3.ExprRef) -> z3.ArithRef:
@@ -82,12 +83,12 @@ def snd(s: BSSGroups, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) ->
 
 
 def in_transit(s: BSSGroups, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
+    """Return the formula: the copy of M to j is sent and not yet delivered."""
     return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
 
 
 def ready(s: BSSGroups, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> z3.BoolRef:
-    """d1, (1) to (3): M is the next of its sender in its group, and j has what its sender knew to be in groups of j."""
+    """Return d1: M is its sender's next in the group, and j has all that the sender knew in j's groups."""
     i, k = sender(M), group(M)
     reached = s.T(M, g, a) <= s.V(j, g, a)
     return And(
@@ -104,14 +105,14 @@ def rcv(
     steps: Steps = ALL_STEPS,
     groups: Callable[[z3.ExprRef], z3.BoolRef] = lambda g: BoolVal(True),
 ) -> Action:
-    """j receives and delivers M."""
+    """Return the action in which j delivers M. `groups` selects the vectors that d3 merges (BSS-3c)."""
     V = lambda p, g, a: If(And(p == j, groups(g)), larger(s.V(p, g, a), s.T(M, g, a)), s.V(p, g, a))  # noqa: E731
     after = replace(s, pasts=s.pasts.after_delivery(j, M), V=steps("d3", V, s.V))
     return Action("delivery", And(in_transit(s, j, M), ready(s, j, M, steps)), after)
 
 
 def facts(s: BSSGroups) -> list[tuple[str, z3.BoolRef]]:
-    """What the clocks count, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that relate the clocks to the causal pasts."""
     sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
     vth = s.nth(a, g, v)
     return [

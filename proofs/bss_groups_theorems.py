@@ -1,4 +1,8 @@
-"""BSS, overlapping groups: safety and deliverability, exactness of its clocks, and why all vectors must be merged."""
+"""Theorems about Birman-Schiper-Stephenson (BSS) with overlapping groups, whose transition system is `bss_groups`.
+
+It is safe and live, its clocks are exact, and a receiver must merge the vectors of all groups. `S` is an arbitrary
+state, and `HYPOTHESES` is the invariant in that state.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +43,7 @@ ASSUMED = (
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     past = S.pasts.past
     yield delivered_in_order("BSS groups: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
@@ -65,7 +69,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
 
 
 def exact(steps: Steps) -> Iterable[Condition]:
-    """The clocks are those of the known messages, for all groups."""
+    """Yield the conditions that the clocks count exactly the messages in the causal past, in all groups."""
     known = S.pasts.past(p, m) == (place(m) <= S.V(p, group(m), sender(m)))
     yield Condition("BSS groups: V", (*KNOWN, S.pasts.sent(m)), known)
     known = Or(m == x, hb(m, x)) == (place(m) <= S.T(x, group(m), sender(m)))
@@ -76,12 +80,12 @@ G12, G13, G23 = Consts("G12 G13 G23", Group)
 
 
 def members(name: z3.ExprRef, ins: list[z3.ExprRef], out: z3.ExprRef) -> z3.BoolRef:
-    """The members of a group of this run."""
+    """Return the formula: the group `name` contains the processes `ins`, and not `out`."""
     return And(*(member(name, one) for one in ins), Not(member(name, out)))
 
 
 def without_others() -> list[Condition]:
-    """BSS-3c: P1 sends A to P3 and B to P2, who does not merge the vector of the group of A, and tells P3 with C."""
+    """Refute BSS-3c: P1 sends A to P3 and B to P2. P2 ignores the vector of A's group, and its C overtakes A."""
     three = (members(G12, [P1, P2], P3), members(G13, [P1, P3], P2), members(G23, [P2, P3], P1))
     world = replace(world_of(A=(1, {3}), B=(1, {2}), C=(2, {3})), others={Group: (G12, G13, G23)})
     steps: list[Step[groups.BSSGroups]] = [

@@ -1,4 +1,8 @@
-"""BSS, one group: safety and deliverability, exactness of its clocks, and what weaker tests violate."""
+"""Theorems about Birman-Schiper-Stephenson (BSS) with one group, whose transition system is `bss`.
+
+It is safe and live, its clocks are exact, and weaker delivery tests violate causal order. `S` is an arbitrary state,
+and `HYPOTHESES` is the invariant in that state.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +35,7 @@ ASSUMED = (
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     yield delivered_in_order("BSS: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     here = (*KNOWN, due)
@@ -56,7 +60,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
 
 
 def exact(steps: Steps) -> Iterable[Condition]:
-    """The clocks are those of the known messages."""
+    """Yield the conditions that the clocks count exactly the messages in the causal past."""
     known = S.pasts.past(p, m) == (number(m) <= S.V(p, sender(m)))
     yield Condition("BSS: V", (*KNOWN, S.pasts.sent(m)), known)
     known = Or(m == x, hb(m, x)) == (number(m) <= S.T(x, sender(m)))
@@ -64,12 +68,12 @@ def exact(steps: Steps) -> Iterable[Condition]:
 
 
 def sends(process: z3.ExprRef, message: z3.ExprRef) -> Step[bss.BSS]:
-    """The send of a message."""
+    """Return the step in which `process` sends `message`."""
     return lambda s: bss.snd(s, process, message)
 
 
 def delivers(process: z3.ExprRef, message: z3.ExprRef, without: str) -> Step[bss.BSS]:
-    """The delivery of a message by a weaker test."""
+    """Return the step that delivers `message` while skipping the test labelled `without`."""
     return lambda s: bss.rcv(s, process, message, Steps(frozenset({without})))
 
 

@@ -1,4 +1,7 @@
-"""All claims, by paper, those that the engine of histories rests on, and what is open or stays on paper."""
+"""Catalogue of all hand-written theorems, the arguments that are not mechanised, and the claims that remain open.
+
+The theorems are ordered by paper, followed by those that justify the histories engine.
+"""
 
 from __future__ import annotations
 
@@ -100,9 +103,9 @@ ON_PAPER = {
     "script": "a run can take finitely many steps one after another if each is possible when its turn comes",
     "subsets": "k things have 2^k subsets, and to tell so many apart takes k bits",
 }
-"""What the solver is not asked, by the names that claims use. With "minimal" and "fairness", a copy that is ready
-whenever its predecessors are delivered is delivered in the end: the undelivered copies of a run with finitely many
-sends have a minimal one."""
+"""The arguments that Z3 does not check, by the names used in `Theorem.on_paper`. "minimal" and "fairness" give
+liveness: with finitely many sends the undelivered copies have a minimal one, so a copy that is ready whenever its
+predecessors are delivered is eventually delivered."""
 
 OPEN: tuple[tuple[str, str], ...] = (
     ("C-GK-FC", "counts of pairs of events: functions of the checker (checker/claims/gk_events.py) only"),
@@ -113,10 +116,10 @@ OPEN: tuple[tuple[str, str], ...] = (
         "for each destination",
     ),
 )
-"""Claims about all n that are neither proved nor refuted here, with the reason."""
+"""Claims about any number of processes that are neither proved nor refuted here, each with the reason."""
 
 
 def by_id(ids: tuple[str, ...]) -> tuple[Claim, ...]:
-    """The claims with these ids, all of them if none is named. Raises KeyError for an id that is not known."""
+    """Return the theorems with these ids, or all if `ids` is empty. Raises KeyError for an unknown id."""
     known = {claim.id.lower(): claim for claim in CLAIMS}
     return tuple(known[id.lower()] for id in ids) if ids else CLAIMS

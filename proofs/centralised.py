@@ -1,6 +1,8 @@
-"""Centralised organisation (Kshemkalyani, Singhal 1998, Section 7.1; KS-29a), as a transition system for any number of
-processes: every message goes to the coordinator, which multicasts one after the other. Messages carry nothing; the
-channels to and from the coordinator are FIFO (c1, d1).
+"""Proof that a central coordinator gives causal order without control information, for any number of processes.
+
+Every message goes to the coordinator, which multicasts one at a time over FIFO channels (Kshemkalyani and Singhal 1998,
+Section 7.1; reading KS-29a). Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the
+shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -44,7 +46,7 @@ coordinator = Const("coordinator", Process)
 
 @dataclass(frozen=True)
 class Centralised:
-    """pasts: what happened. served(m): the coordinator has multicast m; ahead(m, n): m before n."""
+    """The state. served(m): the coordinator has multicast m. ahead(m, n): it multicast m before n."""
 
     pasts: Pasts
     served: Relation
@@ -52,18 +54,18 @@ class Centralised:
 
 
 def some_state() -> Centralised:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     ahead = Function("ahead", Message, Message, Bool)
     return Centralised(some_pasts(), Function("served", Message, Bool), ahead)
 
 
 def initial(s: Centralised) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(s.pasts.initially(), ForAll([m], Not(s.served(m))), ForAll([m, n], Not(s.ahead(m, n))))
 
 
 def multicast(s: Centralised, M: z3.ExprRef) -> Centralised:
-    """The coordinator sends a copy of M to each destination."""
+    """Return the state after the coordinator sends a copy of M to each destination."""
     return replace(
         s,
         served=lambda m: Or(m == M, s.served(m)),
@@ -72,19 +74,19 @@ def multicast(s: Centralised, M: z3.ExprRef) -> Centralised:
 
 
 def send(s: Centralised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """s2: i asks the coordinator to multicast M."""
+    """Return the action s2: i asks the coordinator to multicast M."""
     guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), i != coordinator)
     return Action("request", guard, replace(s, pasts=s.pasts.after_send(i, M)))
 
 
 def send_itself(s: Centralised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """The coordinator multicasts a message of its own."""
+    """Return the action in which the coordinator multicasts a message of its own."""
     guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), i == coordinator)
     return Action("own multicast", guard, multicast(replace(s, pasts=s.pasts.after_send(i, M)), M))
 
 
 def serve(s: Centralised, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """c1, c3: the coordinator takes the next request of a process, multicasts it, and delivers its own copy."""
+    """Return the action c1, c3: the coordinator multicasts a process's next request and delivers its own copy."""
     fifo = steps("c1", ForAll([m], Implies(before(m, M), s.served(m))), BoolVal(True))
     guard = And(s.pasts.sent(M), Not(s.served(M)), fifo)
     taken = either(dest(M, coordinator), s.pasts.after_delivery(coordinator, M), s.pasts)
@@ -92,7 +94,7 @@ def serve(s: Centralised, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
 
 
 def receive(s: Centralised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """d1, d2: j receives and delivers the next copy from the coordinator."""
+    """Return the action d1, d2: j delivers the next copy from the coordinator."""
     due = ForAll([m], Implies(And(s.ahead(m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
     copy = And(s.served(M), dest(M, j), j != coordinator, Not(s.pasts.delivered(j, M, j)))
     after = replace(s, pasts=s.pasts.after_delivery(j, M))
@@ -100,7 +102,7 @@ def receive(s: Centralised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STE
 
 
 def facts(s: Centralised) -> list[tuple[str, z3.BoolRef]]:
-    """What the coordinator has done, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts about the coordinator's order of multicasts."""
     sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
     return [
         ("no process sends to itself", ForAll([x], Implies(sent(x), Not(dest(x, sender(x)))))),
@@ -131,7 +133,7 @@ S = some_state()
 
 
 def is_served(s: Centralised, action: Action) -> list[tuple[str, z3.BoolRef]]:
-    """Whatever happened before M is served when M is."""
+    """Return the lemmas that the coordinator serves all messages in the past of M before M."""
     if action.name != "multicast":
         return []
     return [SENDER_ORDER, ("what happened before it is served", ForAll([m], Implies(hb(m, M), s.served(m))))]
@@ -156,7 +158,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the paper; the next request can be served, and the next copy delivered."""
+    """Yield the conditions for causal order, and that the next request and the next copy can advance."""
     delivered = S.pasts.delivered
     yield delivered_in_order("centralised: M is delivered before M'", INDUCTION)
     first = ForAll([m], Implies(before(m, M), S.served(m)))
@@ -168,7 +170,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
 
 
 def overtaken() -> list[Condition]:
-    """KS-29 without FIFO channels: the coordinator sends a to 3, then b to 2 and 3, and 3 delivers b."""
+    """Refute causal order without FIFO: the coordinator sends a to 3, then b to 2 and 3; 3 delivers b first."""
     w = world_of(a=(1, {3}), b=(1, {2, 3}))
     one, three, a, b = w.process(1), w.process(3), w.message("a"), w.message("b")
     run = started(w, S, lambda s: And(initial(s), coordinator == one)).through([

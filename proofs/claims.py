@@ -1,8 +1,8 @@
-"""What is proved or refuted: inductive invariants, and claims that follow from them.
+"""The data types of hand-written proofs: inductive invariants, theorems that follow from them, and refutations.
 
-A claim of a paper (models/papers/README.md, by its id) rests on inductions and has conditions of its own. Whoever
-reads a claim finds its statement, its assumptions, its conditions, a formula that shows that it is not vacuous, and the
-steps of the algorithm without which it could not be proved.
+A theorem states a paper's claim (by its id in models/papers/README.md) or a property of precede. It lists its
+assumptions, its verification conditions, its witnesses (satisfiable formulas that show it is not vacuous), and the
+steps of the algorithm that its proof needs.
 """
 
 from __future__ import annotations
@@ -22,11 +22,11 @@ Named = Sequence[tuple[str, z3.BoolRef]]
 
 @dataclass(frozen=True)
 class Induction(Generic[State]):
-    """An inductive invariant of a transition system: it holds at first, and every action keeps it.
+    """A proof that an invariant of a transition system holds initially and is preserved by every action.
 
-    `given` holds of all messages; `invariant` and `initial` are formulas about a state; `actions` are those possible in
-    a state. Each conjunct is one condition for each action. `lemmas` are consequences of an action's guard, which are
-    proved first, each with those before it, and may be used in what follows.
+    `given` are the axioms. `initial`, `invariant` and `actions` are functions of a state. Each conjunct gives one
+    verification condition per action. `lemmas` are consequences of an action's guard; they are proved first, in order,
+    and each may be used in all later conditions of that action.
     """
 
     name: str
@@ -39,11 +39,11 @@ class Induction(Generic[State]):
 
     @property
     def hypotheses(self) -> tuple[z3.BoolRef, ...]:
-        """What is given and the invariant, of the state before a step."""
+        """The axioms and the invariant in the state before a step."""
         return tuple(formula for _, formula in (*self.given, *self.invariant(self.state)))
 
     def conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
-        """All conditions, with the steps of the algorithm that are carried out."""
+        """Return all verification conditions, for the algorithm with the enabled `steps`."""
         given = tuple(formula for _, formula in self.given)
         found = [
             Condition(f"{self.name}: initially, {name}", (*given, self.initial(self.state)), formula)
@@ -61,7 +61,7 @@ class Induction(Generic[State]):
         return found
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
-        """For each action, formulas that must have a model: it is possible in some state of the invariant."""
+        """Return a non-vacuity check per action: its guard must be satisfiable with the invariant."""
         return [
             (f"{self.name}: {action.name} is possible", (*self.hypotheses, action.guard))
             for action in self.actions(self.state, ALL_STEPS)
@@ -70,9 +70,9 @@ class Induction(Generic[State]):
 
 @dataclass(frozen=True)
 class Refutation:
-    """Why a statement is false as printed: each of the `conditions` states it, or a reading of it, and Z3 must find a
-    model of the negation of every one; and a run of the Python model that shows it, as the arguments of `precede
-    check`, with its number of steps. Its trace is `refutations/<id>.json`."""
+    """Evidence that a claim is false as printed. Each of `conditions` states the claim or a reading of it, and Z3 must
+    find a counter-model for every one. `check` holds the `precede check` arguments that reproduce the violation in the
+    Python model, in `steps` steps. The trace is stored as `refutations/<id>.json`."""
 
     conditions: Callable[[], Sequence[Condition]]
     check: tuple[str, ...] = ()
@@ -81,13 +81,13 @@ class Refutation:
 
 @dataclass(frozen=True)
 class Claim:
-    """A statement of a paper, or of precede itself, for any number of processes and messages.
+    """A statement of a paper or about precede, with its proof for any number of processes and messages.
 
-    `statement` is in our words; `formula` says what is proved in words, where that is less or more. `on_paper`
-    names what is not Z3's: see the notes of this room. `conditions` are the claim's own, for the steps that are carried
-    out; `rests_on` the inductions whose conditions must be proved as well. `steps` are labels of the algorithm: without
-    any one of them some condition fails. `witness` gives formulas that must have a model. A claim with a `refutation`
-    is false as printed, and what is proved is `repaired`.
+    `statement` paraphrases the source; `formula` describes what is proved, if that differs. `rests_on` lists the
+    inductions that must be proved too, and `conditions` yields the theorem's own verification conditions. `witness`
+    yields formulas that must be satisfiable. `on_paper` names the arguments that are not mechanised (see `catalog`).
+    Omitting any step in `steps` must break the proof. With a `refutation`, the statement is false as printed, and
+    `repaired` is proved instead.
     """
 
     id: str
@@ -104,11 +104,11 @@ class Claim:
     repaired: str = ""
 
     def all_conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
-        """The conditions of the inductions and the claim's own."""
+        """Return the verification conditions of the inductions, followed by the theorem's own."""
         return [*(c for one in self.rests_on for c in one.conditions(steps)), *self.conditions(steps)]
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
-        """Everything that must have a model."""
+        """Return all non-vacuity checks: named formulas that must be satisfiable."""
         return [*(w for one in self.rests_on for w in one.witnesses()), *self.witness()]
 
 

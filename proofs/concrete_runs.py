@@ -1,8 +1,7 @@
-"""Runs of a transition system with few, named processes and messages: Z3 decides what holds after them.
+"""Scripted runs of a transition system over a few named processes and messages, used to refute claims with Z3.
 
-Every quantifier is written out over the named processes and messages, and the state after each step gets names of its
-own, so that no formula grows with the length of the run. Numbers count messages, so that only as many are looked at as
-there are messages.
+Quantifiers are expanded over the named elements, and each step gets fresh state symbols, so that no formula grows with
+the run. Integers count messages, so they range only up to the number of messages.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from .steps import Action
 
 State = TypeVar("State")
 Step = Callable[[State], Action]
-"""A step of a run, possible or not, in any state."""
+"""A step of a script: a function from any state to an action, whose guard need not hold."""
 P1, P2, P3 = Consts("P1 P2 P3", Process)
 A, B, C = Consts("A B C", Message)
 """The processes of a `World`, and its messages if it gives them these names."""
@@ -30,24 +29,24 @@ A, B, C = Consts("A B C", Message)
 
 @dataclass(frozen=True)
 class World:
-    """Processes by number, and messages by name: their senders and destinations, in the order of their timestamps.
-    others: the elements of further sorts."""
+    """A finite interpretation (`world`): the number of processes, and each message's (sender, destinations) by name, in
+    timestamp order. `others` holds the elements of further sorts."""
 
     processes: int
     sends: Mapping[str, tuple[int, frozenset[int]]]
     others: Mapping[z3.SortRef, Sequence[z3.ExprRef]] = field(default_factory=dict)
 
     def process(self, number: int) -> z3.ExprRef:
-        """Process `number`, from 1."""
+        """Return the constant for a process, numbered from 1."""
         return Const(f"P{number}", Process)
 
     def message(self, name: str) -> z3.ExprRef:
-        """The message of this name."""
+        """Return the constant for a named message."""
         return Const(name, Message)
 
     @property
     def universe(self) -> dict[z3.SortRef, list[z3.ExprRef]]:
-        """All processes and messages, the numbers of messages, and what else there is."""
+        """The elements of each sort: processes, messages, message numbers and `others`."""
         processes = [self.process(number) for number in range(1, self.processes + 1)]
         numbers = [z3.IntVal(number) for number in range(1, len(self.sends) + 1)]
         messages = [self.message(name) for name in self.sends]
@@ -55,7 +54,7 @@ class World:
         return found | {sort: list(some) for sort, some in self.others.items()}
 
     def given(self, formulas: Named = MESSAGES) -> list[z3.BoolRef]:
-        """What the messages are, that there are no other processes and messages, and what is given of all messages."""
+        """Return formulas that define the messages and close the domain, and the grounded `formulas`."""
         known = distinct(self.universe)
         names = list(self.sends)
         for place, (name, (source, dests)) in enumerate(self.sends.items()):
@@ -70,13 +69,13 @@ class World:
         return [*known, *closed(newest_before, self.universe), *closed(latest_before, self.universe)]
 
     def grounded(self, formula: z3.ExprRef) -> z3.ExprRef:
-        """The formula without quantifiers."""
+        """Return the formula with its quantifiers expanded over this domain."""
         return grounded(formula, self.universe)
 
 
 @dataclass(frozen=True)
 class Run(Generic[State]):
-    """A run so far: the state, the number of steps, and what must be satisfiable for the run to be possible."""
+    """A prefix of a run: its last state, its length, and formulas that are satisfiable if it is possible."""
 
     world: World
     template: State
@@ -85,33 +84,33 @@ class Run(Generic[State]):
     steps: int = 0
 
     def step(self, action: Step[State]) -> Run[State]:
-        """The run with one more step."""
+        """Return the run extended by one step."""
         taken = action(self.state)
         after, definitions = name_state(self.world.universe, self.template, taken.after, self.steps + 1)
         formulas = (*self.formulas, self.world.grounded(taken.guard), *definitions)
         return replace(self, state=after, formulas=formulas, steps=self.steps + 1)
 
     def through(self, steps: Iterable[Step[State]]) -> Run[State]:
-        """The run with these steps more."""
+        """Return the run extended by these steps."""
         run = self
         for step in steps:
             run = run.step(step)
         return run
 
     def condition(self, name: str, goal: z3.BoolRef) -> Condition:
-        """The run, if it is possible, ends in a state where the goal holds."""
+        """Return the verification condition that `goal` holds at the end of the run, if it is possible."""
         return Condition(name, self.formulas, self.world.grounded(goal))
 
 
 def world_of(**sends: tuple[int, set[int]]) -> World:
-    """Three processes, and messages with their senders and destinations."""
+    """Return an interpretation with three processes, each message given as name=(sender, destinations)."""
     return World(3, {name: (source, frozenset(dests)) for name, (source, dests) in sends.items()})
 
 
 def started(
     world: World, template: State, initial: Callable[[State], z3.BoolRef], given: Named = MESSAGES
 ) -> Run[State]:
-    """The run without steps; `given` holds of all messages."""
+    """Return the run of no steps. `given` are the axioms about messages."""
     values = [formula for function in functions(template) for formula in closed(function, world.universe)]
     return Run(world, template, template, (*world.given(given), *values, world.grounded(initial(template))))
 
@@ -119,7 +118,7 @@ def started(
 def overtaken(
     induction: Induction[Any], world: World, steps: Sequence[Step[Any]], name: str, given: Named = ()
 ) -> Callable[[], list[Condition]]:
-    """The claim that a run of the system of an induction keeps causal order."""
+    """Return a function that builds the condition to refute: these steps preserve causal order."""
 
     def conditions() -> list[Condition]:
         run = started(world, induction.state, induction.initial, (*induction.given, *given)).through(steps)

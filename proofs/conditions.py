@@ -1,7 +1,7 @@
-"""Verification conditions and how Z3 decides them.
+"""Verification conditions, and deciding them with Z3.
 
-A condition says that its hypotheses imply its goal. It is proved when Z3 finds the negation unsatisfiable within the
-time limit, refuted when Z3 finds a model of the negation, and open otherwise: "unknown" is never proved.
+A condition says that its hypotheses imply its goal. It is proved if Z3 finds the negation unsatisfiable within the time
+limit, refuted if Z3 finds a model of the negation, and open otherwise: `unknown` never counts as proved.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import z3
 from .answering import Undecided, has_model
 
 SECONDS = 30.0
-"""The time limit of one condition."""
+"""The time limit for one condition."""
 
 SEEDS = (0, 1, 2)
 """The solver seeds with which every condition must be proved."""
@@ -23,7 +23,7 @@ SEEDS = (0, 1, 2)
 
 @dataclass(frozen=True)
 class Condition:
-    """`hypotheses` imply `goal`, for all values of what is free in them; any number of processes and messages."""
+    """A verification condition: `hypotheses` imply `goal`, for all values of the free symbols."""
 
     name: str
     hypotheses: tuple[z3.BoolRef, ...]
@@ -32,7 +32,7 @@ class Condition:
 
 @dataclass(frozen=True)
 class Answer:
-    """What Z3 says of a condition with one seed: proved, refuted (with a model) or open."""
+    """Z3's verdict on a condition with one seed: proved, refuted (with a model) or open."""
 
     condition: str
     verdict: str
@@ -42,7 +42,7 @@ class Answer:
 
 
 def decide(condition: Condition, seed: int = 0, seconds: float = SECONDS) -> Answer:
-    """Ask Z3 once; a goal that is one of the hypotheses, as after a step that leaves it alone, needs no asking.
+    """Decide a condition with one seed. A goal that is literally a hypothesis needs no solver call.
 
     Ctrl-C raises KeyboardInterrupt.
     """
@@ -60,7 +60,7 @@ def decide(condition: Condition, seed: int = 0, seconds: float = SECONDS) -> Ans
 
 
 def satisfiable(formulas: Iterable[z3.BoolRef], seed: int = 0, seconds: float = SECONDS) -> z3.ModelRef | None:
-    """A model of all formulas, which shows that what is concluded from them is not vacuous; None if none is found."""
+    """Return a model of the formulas, which shows that they are consistent, or None if Z3 finds none."""
     solver = _solver(formulas, seed, seconds)
     try:
         return solver.model() if has_model(solver) else None
@@ -69,8 +69,8 @@ def satisfiable(formulas: Iterable[z3.BoolRef], seed: int = 0, seconds: float = 
 
 
 def _solver(formulas: Iterable[z3.BoolRef], seed: int, seconds: float) -> z3.Solver:
-    """A solver with these formulas, in a context of its own: Z3 numbers what it is told in the order in which it hears
-    of it, and how long a proof takes would depend on what was said before."""
+    """Return a solver for the formulas in a new Z3 context. Z3 numbers terms in order of creation, so in a shared
+    context the time of a proof would depend on earlier queries."""
     context = z3.Context()
     solver = z3.Solver(ctx=context)
     solver.set("timeout", int(seconds * 1000))

@@ -1,8 +1,7 @@
-"""Places of messages, for algorithms that count: in the channel from the sender to a destination, or among all messages
-of the sender.
+"""Ghost state that numbers messages, per channel or per sender, for proofs about algorithms with counters.
 
-`index(m, d)` and `number(m)` are given of messages. `count` is how many there are, and `nth` the message of a place;
-both are ghosts that a send computes, so that "the first v messages" needs no argument about finite sets.
+`index(m, d)` and `number(m)` are fixed attributes of a message. Each send updates the ghosts `count` (the number of
+messages) and `nth` (the message with a number), so that "the first v messages" needs no reasoning about finite sets.
 """
 
 from __future__ import annotations
@@ -21,9 +20,9 @@ v = z3.Const("v", Int)
 Number = Callable[..., z3.ArithRef]
 
 index = Function("index", Message, Process, Int)
-"""index(m, d): m is that message of its sender to d; the first is 1."""
+"""index(m, d): the position of m among its sender's messages to d, from 1."""
 number = Function("number", Message, Int)
-"""number(m): m is that message of its sender; the first is 1."""
+"""number(m): the position of m among all messages of its sender, from 1."""
 
 INDICES = (
     ("a channel's messages are ordered as their sender's",
@@ -36,34 +35,34 @@ NUMBERS = (
 
 
 def larger(left: z3.ArithRef, right: z3.ArithRef) -> z3.ArithRef:
-    """The maximum."""
+    """Return the maximum of two integer terms."""
     return If(left >= right, left, right)
 
 
 @dataclass(frozen=True)
 class Channels:
-    """count(a, d): messages sent from a to d; nth(a, d, v): the v-th of them."""
+    """Ghost counters per channel. count(a, d): the messages sent from a to d. nth(a, d, v): the v-th of them."""
 
     count: Number
     nth: Callable[..., z3.ExprRef]
 
     def initially(self) -> z3.BoolRef:
-        """Nothing is sent."""
+        """Return the initial condition: all counts are 0."""
         return ForAll([a, d], self.count(a, d) == 0)
 
     def takes(self, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-        """M is the next message from i in each of its channels."""
+        """Return the formula: M has the next index on each channel from i to a destination of M."""
         return ForAll([d], Implies(dest(M, d), index(M, d) == self.count(i, d) + 1))
 
     def after_send(self, i: z3.ExprRef, M: z3.ExprRef) -> Channels:
-        """The channels just after i has sent M."""
+        """Return the counters after i sends M."""
         return Channels(
             lambda a, d: If(And(a == i, dest(M, d)), self.count(a, d) + 1, self.count(a, d)),
             lambda a, d, v: If(And(a == i, dest(M, d), v == self.count(a, d) + 1), M, self.nth(a, d, v)),
         )
 
     def facts(self, sent: Relation) -> list[tuple[str, z3.BoolRef]]:
-        """The messages sent have the places from 1 to count."""
+        """Return the invariant conjuncts: a channel's messages have exactly the indices 1 to count."""
         vth = self.nth(a, d, v)
         return [
             ("messages of a channel have a place",
@@ -77,28 +76,28 @@ class Channels:
 
 @dataclass(frozen=True)
 class Senders:
-    """count(a): messages sent by a; nth(a, v): the v-th of them."""
+    """Ghost counters per sender. count(a): the messages sent by a. nth(a, v): the v-th of them."""
 
     count: Number
     nth: Callable[..., z3.ExprRef]
 
     def initially(self) -> z3.BoolRef:
-        """Nothing is sent."""
+        """Return the initial condition: all counts are 0."""
         return ForAll([a], self.count(a) == 0)
 
     def takes(self, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-        """M is the next message of i."""
+        """Return the formula: M has the next number of sender i."""
         return number(M) == self.count(i) + 1
 
     def after_send(self, i: z3.ExprRef, M: z3.ExprRef) -> Senders:
-        """The numbers just after i has sent M."""
+        """Return the counters after i sends M."""
         return Senders(
             lambda a: If(a == i, self.count(a) + 1, self.count(a)),
             lambda a, v: If(And(a == i, v == self.count(a) + 1), M, self.nth(a, v)),
         )
 
     def facts(self, sent: Relation) -> list[tuple[str, z3.BoolRef]]:
-        """The messages sent have the numbers from 1 to count."""
+        """Return the invariant conjuncts: a sender's messages have exactly the numbers 1 to count."""
         vth = self.nth(a, v)
         return [
             ("messages have a number",
@@ -110,10 +109,10 @@ class Senders:
 
 
 def some_channels() -> Channels:
-    """Any channels."""
+    """Return arbitrary channel counters, made of uninterpreted functions."""
     return Channels(Function("count", Process, Process, Int), Function("nth", Process, Process, Int, Message))
 
 
 def some_senders() -> Senders:
-    """Any numbers."""
+    """Return arbitrary sender counters, made of uninterpreted functions."""
     return Senders(Function("sends", Process, Int), Function("nth_of", Process, Int, Message))

@@ -1,11 +1,14 @@
-"""Gambhire-Kshemkalyani, HiPC 2000, Figure 3, as a transition system for any number of processes.
+"""The Gambhire-Kshemkalyani (GK) algorithm for semantic causal order (HiPC 2000, Figure 3) as a Z3 transition system.
 
-Figure 3 leaves open what a variant says here: GK-1 (E7 and R3 count the message of a send whose E1 is true in CONC and
-SC, or with GK-1d in PREV and SP), GK-2 (R1 compares PREV alone, or with GK-2b waits for all messages of the sender as
-well), GK-5 (E1 compares with the own component of MCV as the process knows it without vectors on copies, or with GK-5c
-with MCV), GK-7 (an internal event does nothing, or with GK-7b E1 to E5), GK-12 (E1 by Definition 5, or true at every
-send), and the channel. Multicasts as in GK-3b, deliveries with any dependencies (GK-9b), no self-addressed messages
-(GK-13a).
+E1 to E7 (send) and R1 to R8 (receive) are the figure's steps; `semantic_pasts` defines events and the vector clocks ECV
+and MCV. The number of processes is arbitrary. A `Variant` selects the channel and these readings of the figure:
+- GK-1: if E1 is true, E7 and R3 count the message in CONC and SC, or (d) in PREV and SP.
+- GK-2: R1 compares PREV only, or (b) also waits for all earlier messages of the sender.
+- GK-5: E1 uses the own component of MCV as known without vectors on copies, or (c) MCV itself.
+- GK-7: an internal event does nothing, or (b) runs E1 to E5.
+- GK-12: E1 follows Definition 5, or (b) is true at every send.
+
+Multicasts follow GK-3b, deliveries may have any dependencies (GK-9b), and no process sends to itself (GK-13a).
 """
 
 from __future__ import annotations
@@ -53,7 +56,7 @@ y = z3.Const("y", Event)
 
 @dataclass(frozen=True)
 class Variant:
-    """Letters of the readings; channel: fifo (X-4c), fifo-delivery (X-4d) or unordered (X-4a, b)."""
+    """The letters of GK-1, 2, 5, 7 and 12, and the channel: fifo (X-4c), fifo-delivery (X-4d) or unordered."""
 
     own_message: str = "a"
     tested: str = "a"
@@ -69,8 +72,8 @@ REPAIRED = Variant(own_message="d", vectors="c", internal="b")
 
 @dataclass(frozen=True)
 class GK:
-    """pasts: what happened. PREV(p, k, d), CONC(p, k, d), DELIV(p, k): those of p; known(p): the own component of MCV
-    as p knows it without vectors on copies. SP(x, k, d), SC(x, k, d): those on the copies of the message of x."""
+    """The state. PREV(p, k, d), CONC(p, k, d), DELIV(p, k): the counters of p. known(p): the own component of MCV, as p
+    knows it without vectors on copies. SP(x, k, d), SC(x, k, d): the matrices that send event x attaches."""
 
     pasts: SemanticPasts
     PREV: Number
@@ -82,7 +85,7 @@ class GK:
 
 
 def some_state() -> GK:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return GK(
         some_pasts(),
         Function("PREV", Process, Process, Process, Int),
@@ -95,7 +98,7 @@ def some_state() -> GK:
 
 
 def initial(s: GK) -> z3.BoolRef:
-    """Nothing has happened, and all counts are 0."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(
         nothing_happened(s.pasts),
         ForAll([p, k, d], And(s.PREV(p, k, d) == 0, s.CONC(p, k, d) == 0)),
@@ -104,14 +107,14 @@ def initial(s: GK) -> z3.BoolRef:
 
 
 def precedes(s: GK, i: z3.ExprRef, F: z3.ExprRef, variant: Variant) -> z3.BoolRef:
-    """should_Semantically_Precede: the latest event of i on which F depends is after MCV[i]."""
+    """Return the test should_Semantically_Precede: F depends on an event of i after MCV[i]."""
     if variant.precedence == "b":
         return BoolVal(True)
     return depends_after(s.pasts, i, F) if variant.vectors == "c" else latest_number(F) > s.known(i)
 
 
 def local_event(s: GK, i: z3.ExprRef, F: z3.ExprRef, sends: bool, variant: Variant, steps: Steps) -> Action:
-    """Emission: i sends a message at F; or an internal event F."""
+    """Return the action in which i performs the event F: a send if `sends`, otherwise an internal event."""
     pasts = after_local_event(s.pasts, i, F, sends, steps)
     is_true = precedes(s, i, F, variant) if sends or variant.internal == "b" else BoolVal(False)
     is_true = steps("E1", is_true, BoolVal(False))
@@ -143,12 +146,12 @@ def local_event(s: GK, i: z3.ExprRef, F: z3.ExprRef, sends: bool, variant: Varia
 
 
 def in_transit(s: GK, j: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
-    """The copy of the message of x to j is in transit."""
+    """Return the formula: the message of send event x is addressed to j and not yet delivered there."""
     return And(s.pasts.happened(x), to(x, j), Not(s.pasts.delivered(j, x)))
 
 
 def ready(s: GK, j: z3.ExprRef, x: z3.ExprRef, variant: Variant) -> z3.BoolRef:
-    """R1."""
+    """Return the delivery condition R1."""
     enough = ForAll([k], s.SP(x, k, j) <= s.DELIV(j, k))
     if variant.tested == "b":
         return And(enough, s.SP(x, proc(x), j) + s.SC(x, proc(x), j) <= s.DELIV(j, proc(x)))
@@ -156,7 +159,7 @@ def ready(s: GK, j: z3.ExprRef, x: z3.ExprRef, variant: Variant) -> z3.BoolRef:
 
 
 def oldest(s: GK, j: z3.ExprRef, x: z3.ExprRef, variant: Variant) -> z3.BoolRef:
-    """What the channel promises: x is the oldest message in it, or (X-4c) the oldest that is ready."""
+    """Return the channel's guarantee: x is its oldest message, or (fifo) its oldest ready message."""
     older = And(in_transit(s, j, y), proc(y) == proc(x), num(y) < num(x))
     if variant.channel == "fifo-delivery":
         return ForAll([y], Not(older))
@@ -166,7 +169,7 @@ def oldest(s: GK, j: z3.ExprRef, x: z3.ExprRef, variant: Variant) -> z3.BoolRef:
 
 
 def receive(s: GK, j: z3.ExprRef, F: z3.ExprRef, x: z3.ExprRef, variant: Variant, steps: Steps = ALL_STEPS) -> Action:
-    """Reception: j delivers the message of x at F."""
+    """Return the action in which j delivers the message of x, as event F."""
     i, pasts = proc(x), after_delivery(s.pasts, j, F, x, steps)
     in_MC = ecv(x, i) == mcv(x, i) if variant.own_message == "d" else BoolVal(False)
 
@@ -201,7 +204,7 @@ def receive(s: GK, j: z3.ExprRef, F: z3.ExprRef, x: z3.ExprRef, variant: Variant
 
 
 def counts(s: GK) -> list[tuple[str, z3.BoolRef]]:
-    """What DELIV, and PREV and CONC together, are under every variant here."""
+    """Return the conjuncts that PREV + CONC and SP + SC count the causal past, in every variant."""
     pasts = s.pasts
     first = And(pasts.happened(x), to(x, d))
     total, carried = s.PREV(p, k, d) + s.CONC(p, k, d), s.SP(f, k, d) + s.SC(f, k, d)
@@ -227,12 +230,12 @@ def counts(s: GK) -> list[tuple[str, z3.BoolRef]]:
 
 
 def sends(s: GK, f: z3.ExprRef) -> z3.BoolRef:
-    """f has happened, and is a send: it has copies."""
+    """Return the formula: f is a send event that has happened."""
     return And(s.pasts.happened(f), is_send(f))
 
 
 def deliveries(s: GK, variant: Variant) -> list[tuple[str, z3.BoolRef]]:
-    """What R1 and the channel give."""
+    """Return the conjuncts about deliveries that follow from R1 and the channel."""
     first = And(s.pasts.happened(x), to(x, d))
     semantic = And(s.pasts.delivered(d, f), sem(x, f), to(x, d))
     return [
@@ -245,8 +248,8 @@ def deliveries(s: GK, variant: Variant) -> list[tuple[str, z3.BoolRef]]:
 
 
 def facts_of_figure_3(s: GK) -> list[tuple[str, z3.BoolRef]]:
-    """With GK-1a: PREV counts what events of p up to `known` depend on, but for the message of event `known` itself; so
-    SP of a send counts what it depends on, but for messages of its own process, and these come in order."""
+    """Return the conjuncts for GK-1a. PREV counts the dependencies of p's events up to `known`, except that event's own
+    message. So SP counts a send's dependencies, except its sender's messages, which arrive in order."""
     pasts, mine = s.pasts, s.known(p)
     sent, in_PREV = And(pasts.happened(x), to(x, d)), index(x, d) <= s.PREV(p, proc(x), d)
     local = And(pasts.happened(g), proc(g) == p, num(g) <= mine, Or(x == g, happens_before(x, g)))
@@ -265,7 +268,7 @@ def facts_of_figure_3(s: GK) -> list[tuple[str, z3.BoolRef]]:
 
 
 def facts_of_lemmas(s: GK) -> list[tuple[str, z3.BoolRef]]:
-    """Lemma 3, of states and, the message itself left out, of copies: with GK-1d, GK-5c and GK-7b."""
+    """Return Lemma 3 for states, and for copies without their own message, under GK-1d, GK-5c and GK-7b."""
     pasts = s.pasts
     sent = And(pasts.happened(x), to(x, d))
     return [
@@ -283,7 +286,7 @@ def facts_of_lemmas(s: GK) -> list[tuple[str, z3.BoolRef]]:
 
 
 def lemmas(s: GK, j: z3.ExprRef, x: z3.ExprRef) -> list[tuple[str, z3.BoolRef]]:
-    """Why j delivers the messages of a process in their order: the next one would be older and in transit."""
+    """Return the lemmas that j delivers a sender's messages in order: a skipped one would be in transit."""
     next_one = s.DELIV(j, proc(x)) + 1
     y = s.pasts.nth(proc(x), j, next_one)
     older = And(in_transit(s, j, y), proc(y) == proc(x), num(y) < num(x))

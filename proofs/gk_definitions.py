@@ -1,7 +1,7 @@
-"""GK, Definitions 3 to 5: Proposition 1, Lemma 1, Property 1, and what is said between the definitions.
+"""Proofs about Definitions 3 to 5 of Gambhire-Kshemkalyani (GK): Proposition 1, Lemma 1, Property 1 and the remarks.
 
-All of it is about events and their vectors, not about Figure 3, and holds for any channel and any deliveries. `MCV` is
-that of Definition 5, and whether E1 is true is decided by the latest local dependency.
+They concern events and their vector clocks (see `semantic_pasts`), not the algorithm of Figure 3, and hold for any
+channel and delivery order. MCV follows Definition 5, and the latest local dependency decides the test E1.
 """
 
 from __future__ import annotations
@@ -50,15 +50,15 @@ E, F, X = Consts("E F X", Event)
 
 
 class PastsInduction(InductionByLemmas[SemanticPasts]):
-    """The witness is a run of Figure 3 with every kind of event."""
+    """An induction whose non-vacuity check is a run of Figure 3 with every kind of event."""
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
-        """What must be satisfiable for the run to be possible."""
+        """Return the formulas that are satisfiable if that run is possible."""
         return [(f"{self.name}: {EVERY_STEP.name} is possible", EVERY_STEP.run(gk.FIGURE_3).formulas)]
 
 
 def actions(s: SemanticPasts, steps: Steps) -> Sequence[Action]:
-    """A send or an internal event of i, a delivery at j; a message is delivered at a destination at most once."""
+    """Return the actions: a send or internal event of i, and a first delivery of a message at j."""
 
     def local(name: str) -> Action:
         after = after_local_event(s, i, F, name == "send", steps)
@@ -75,13 +75,13 @@ KNOWN = PASTS.hypotheses
 
 
 def local_events(steps: Steps) -> Iterable[tuple[Action, tuple[z3.BoolRef, ...]]]:
-    """Sends and internal events F, and what is known when they happen."""
+    """Return the send and the internal event F, each with the hypotheses under which it happens."""
     return [(action, (*KNOWN, action.guard)) for action in actions(S, steps)[:2]]
 
 
 def proposition_1(steps: Steps) -> Iterable[Condition]:
-    """Of any vector that meets Definition 3 at a send F: the messages to d sent in its prefix are delivered before that
-    of F, so all on which F depends are."""
+    """Yield Proposition 1: for any vector that meets Definition 3 at a send F, if the messages up to the vector are
+    delivered before that of F, then so are all messages on which F depends."""
     vector = Function("any_MCV", Process, Int)
     meets = ForAll([x], Implies(sem(x, F), num(x) <= vector(proc(x))))
     sent = And(happens_before(x, F), to(x, d), num(x) <= vector(proc(x)))
@@ -91,14 +91,14 @@ def proposition_1(steps: Steps) -> Iterable[Condition]:
 
 
 def lemma_1(steps: Steps) -> Iterable[Condition]:
-    """At sends and internal events; containment at all."""
+    """Yield Lemma 1 for sends and internal events, and MCV <= ECV for all events."""
     yield Condition("GK L1: containment", KNOWN, ForAll([p, q], S.MCV(p, q) <= S.ECV(p, q)))
     for action, known in local_events(steps):
         yield Condition(f"GK L1: {action.name}", (*known, sem(E, F)), num(E) <= action.after.MCV(i, proc(E)))
 
 
 def lemma_1_at_the_delivery() -> list[Condition]:
-    """At all events: 2 delivers a message of 1 whose send depends on nothing."""
+    """Refute Lemma 1 at a delivery: 2 delivers a message of 1 whose send depends on nothing."""
     script = Script(2, {"x": send(1, 2), "r": delivery(2, "x")})
     run, r = script.run(gk.FIGURE_3), event("r")
     within = ForAll([x], Implies(sem(x, r), num(x) <= mcv(r, proc(x))))
@@ -106,7 +106,7 @@ def lemma_1_at_the_delivery() -> list[Condition]:
 
 
 def definitions_agree(steps: Steps) -> Iterable[Condition]:
-    """Definition 4 looks at events of all processes, over messages too; Definition 5 at those of the own one."""
+    """Yield the conditions that Definition 4 (events of all processes) equals Definition 5 (own events)."""
     for action, known in local_events(steps):
         after = And(sem(E, F), num(E) > S.MCV(i, proc(E)))
         moved = depends_after(S, i, F)
@@ -118,8 +118,8 @@ def definitions_agree(steps: Steps) -> Iterable[Condition]:
 
 
 def latest_suffices(steps: Steps) -> Iterable[Condition]:
-    """Definition 5.2 by its words, over all events of i on which F depends, is the test of the latest one; and the
-    vectors after it are what a process computes from its own two and those on the copy."""
+    """Yield Property 1: testing the latest local dependency is equivalent to Definition 5.2, and a process can compute
+    the new vectors from its own two and those on the copy."""
     for action, known in local_events(steps):
         after = And(sem(E, F), proc(E) == i, num(E) > S.MCV(i, i))
         moved, last = depends_after(S, i, F), latest(F)
@@ -137,8 +137,8 @@ def latest_suffices(steps: Steps) -> Iterable[Condition]:
 
 
 def MCV_alone() -> list[Condition]:
-    """Two events k of i, with the same MCV before them and the same latest dependency, but another ECV. They exist: the
-    second event of a process, which depends on the first; this is a send, or the delivery of a message."""
+    """Refute that MCV can be computed without ECV. Two events can agree on MCV and the latest dependency and differ in
+    ECV: a process's second event, which depends on its first, may be a send or a delivery."""
     MCV, ECV1, ECV2 = (Function(name, Process, Int) for name in ("MCV_before", "ECV_1", "ECV_2"))
     contained = And(MCV(p) <= ECV1(p), MCV(p) <= ECV2(p), MCV(p) >= 0, ECV1(i) == ECV2(i))
     moved = latest_number(F) > MCV(i)
@@ -147,7 +147,7 @@ def MCV_alone() -> list[Condition]:
 
 
 def prefix(steps: Steps) -> Iterable[Condition]:
-    """MC has the sends of its deliveries, and each component of MCV is that of the ECV of an event, which is within."""
+    """Yield the conditions that the prefix MC has the sends of its deliveries, and MCV is a maximum of ECVs."""
     known = (*KNOWN, S.happened(F), is_delivery(F), num(F) <= S.MCV(p, proc(F)))
     yield Condition("GK DS: sends of deliveries", known, num(of(F)) <= S.MCV(p, proc(of(F))))
     top = S.source(p, q)

@@ -1,8 +1,9 @@
-"""Semantic order on the logs of KS (`models/gk_ks.py`) as a transition system for any number of processes.
+"""Semantic order on the logs of Kshemkalyani-Singhal (`models/gk_ks.py`) as a Z3 transition system.
 
-A log is given by what it says: which messages it knows (those up to the newest entry of their sender), and which
-destinations it names for them. A comparison with SR is a test whether a message is delivered, because the invariant
-shows that each channel delivers in order. The outcome of g1 is arbitrary here.
+A log is modelled by the messages that it knows (those up to their sender's newest entry) and the destinations that it
+lists for them. A comparison with the counter SR becomes a test whether a message is delivered, since each channel
+delivers in order. The number of processes and the outcome of the test g1 are arbitrary. Labels such as d1 are steps of
+the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -20,12 +21,12 @@ from .steps import ALL_STEPS, Action, Steps
 LABELS = ("g2", "g3", "g4", "g6", "g8 LOG")
 
 moves = Function("moves", Message, Bool)
-"""moves(x): g1 is true at the send of x."""
+"""moves(x): the test g1 is true at the send of x."""
 last_missing = Function("last_missing", Message, Process, Message)
 
 
 class Log(NamedTuple):
-    """knows(m): the log knows m. D(m, d): it says that d must still get m."""
+    """A log. knows(m): it knows message m. D(m, d): it says that m must still reach d."""
 
     knows: Relation
     D: Relation
@@ -33,7 +34,7 @@ class Log(NamedTuple):
 
 @dataclass(frozen=True)
 class GKKS:
-    """PREV and LOG of each process, and SP and SL, the same two on each message: each as the relations of `Log`."""
+    """The state: the logs PREV and LOG of each process, and their copies SP and SL on each message."""
 
     pasts: Pasts
     PREV: Relation
@@ -46,11 +47,11 @@ class GKKS:
     SL_D: Relation
 
     def log(self, name: str, owner: z3.ExprRef) -> Log:
-        """The log of this name, of a process or a message."""
+        """Return the named log of a process or message."""
         return Log(partial(getattr(self, name), owner), partial(getattr(self, f"{name}_D"), owner))
 
     def with_log(self, name: str, owner: z3.ExprRef, new: Log) -> GKKS:
-        """The state in which that log is replaced."""
+        """Return the state with that log replaced."""
         knows, D = getattr(self, name), getattr(self, f"{name}_D")
         changed: dict[str, Relation] = {
             name: lambda o, m: If(o == owner, new.knows(m), knows(o, m)),
@@ -59,16 +60,16 @@ class GKKS:
         return replace(self, pasts=self.pasts, **changed)
 
     def has(self, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-        """M is delivered at j."""
+        """Return the formula: M is delivered at j."""
         return self.pasts.delivered(j, M, j)
 
     def enforced(self, first: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-        """The order that the algorithm keeps: `first` is an earlier message of M's sender, or PREV on M knows it."""
+        """Return the order that the algorithm enforces: M's sender sent `first` earlier, or SP knows it."""
         return Or(before(first, M), self.SP(M, first))
 
 
 def some_state() -> GKKS:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     relations = []
     for name, owner in (("PREV", Process), ("LOG", Process), ("SP", Message), ("SL", Message)):
         relations += [
@@ -79,13 +80,13 @@ def some_state() -> GKKS:
 
 
 def initial(s: GKKS) -> z3.BoolRef:
-    """Nothing has happened, and the logs are empty."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     anything = Or(s.PREV(p, m), s.LOG(p, m), s.PREV_D(p, m, d), s.LOG_D(p, m, d))
     return And(s.pasts.initially(), ForAll([p, m, d], Not(anything)))
 
 
 def send(s: GKKS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """g1 to g5: i sends M."""
+    """Return the action g1 to g5: i sends M."""
     moved = steps("g2", moves(M), BoolVal(False))
     PREV = Log(
         lambda m: If(moved, s.LOG(i, m), s.PREV(i, m)), lambda m, d: If(moved, s.LOG_D(i, m, d), s.PREV_D(i, m, d))
@@ -102,25 +103,25 @@ def send(s: GKKS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
 
 
 def ready(s: GKKS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """g6."""
+    """Return the delivery condition g6: all messages that SP lists for j are delivered."""
     return ForAll([m], Implies(s.SP_D(M, m, j), s.has(j, m)))
 
 
 def in_transit(s: GKKS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
+    """Return the formula: the copy of M to j is sent and not yet delivered."""
     return And(s.pasts.sent(M), dest(M, j), Not(s.has(j, M)))
 
 
 def has_last(among: Relation, last: z3.ExprRef) -> z3.BoolRef:
-    """If the set `among` has any message, `last` is one of them that happened before none of the others.
+    """Return the formula: if `among` is not empty, `last` is a member that happened before no other.
 
-    Every finite set has such a message, so this restricts no run.
+    Every finite set has such a message, so this excludes no run.
     """
     return ForAll([m], Implies(among(m), And(among(last), Not(hb(last, m)))))
 
 
 def merged(A: Log, B: Log) -> Log:
-    """g8."""
+    """Merge two logs (g8), intersecting the destinations of messages that both know."""
     return Log(
         lambda m: Or(A.knows(m), B.knows(m)),
         lambda m, d: If(And(A.knows(m), B.knows(m)), And(A.D(m, d), B.D(m, d)), Or(A.D(m, d), B.D(m, d))),
@@ -128,7 +129,7 @@ def merged(A: Log, B: Log) -> Log:
 
 
 def receive(s: GKKS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """g6 to g9: j delivers M, the oldest copy of its channel that is ready."""
+    """Return the action g6 to g9: j delivers M, the oldest ready copy of its channel."""
 
     def without_delivered(L: Log) -> Log:
         return Log(L.knows, lambda m, d: And(L.D(m, d), Not(And(d == j, Or(m == M, s.has(j, m))))))
@@ -146,7 +147,7 @@ def receive(s: GKKS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
 
 
 def facts_of_log(s: GKKS, name: str, owner: z3.ExprRef, exists: z3.BoolRef) -> list[tuple[str, z3.BoolRef]]:
-    """The Propagation Constraints of KS, with the enforced order in place of happened-before."""
+    """Return the Propagation Constraints of KS for a log, with the enforced order as happened-before."""
     knows, D = s.log(name, owner)
     covers = And(knows(n), s.enforced(m, n), dest(n, d))
     left_out = And(exists, knows(m), dest(m, d), Not(D(m, d)), Not(s.has(d, m)))
@@ -162,7 +163,7 @@ def facts_of_log(s: GKKS, name: str, owner: z3.ExprRef, exists: z3.BoolRef) -> l
 
 
 def invariant(s: GKKS) -> list[tuple[str, z3.BoolRef]]:
-    """The facts of pasts about sends and deliveries, and what the logs are."""
+    """Return the inductive invariant: conjuncts about sends, deliveries and the contents of the logs."""
     sent, past, always = s.pasts.sent, s.pasts.past, BoolVal(True)
     return [
         *s.pasts.basic_facts(),

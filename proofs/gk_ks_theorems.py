@@ -1,6 +1,7 @@
-"""Semantic order on the logs of KS is correct; and what a copy has to wait for under semantic order, in any protocol.
+"""Proofs that `gk_ks` implements semantic order, and of what a copy must wait for under that order in any protocol.
 
-The theorems are ours. They answer the suggestion in Section 3.2 of Gambhire and Kshemkalyani.
+The theorems are ours. They answer the suggestion in Section 3.2 of Gambhire and Kshemkalyani. `S` is an arbitrary
+state, and `HYPOTHESES` is the invariant in that state.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ S = gk_ks.some_state()
 
 
 def come_first(s: gk_ks.GKKS, action: Action) -> Named:
-    """What g6 and the FIFO channel say of a copy that is delivered."""
+    """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     if action.name != "a delivery":
         return ()
     return (
@@ -45,7 +46,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def correct(steps: Steps) -> Iterable[Condition]:
-    """M2 is the send at event MCV of M's sender. By g1, M depends only on M2 and on the causal past of M2."""
+    """Yield safety, liveness and size. M2 is the send at MCV; by g1, M depends only on M2 and its past."""
     at_MCV = And(gk_ks.moves(M2), Or(M2 == M, before(M2, M)))
     depends = And(Or(M1 == M2, hb(M1, M2)), dest(M1, j))
     yield Condition("semantic order", (*KNOWN, S.has(j, M), at_MCV, depends), S.has(j, M1))
@@ -61,26 +62,26 @@ def correct(steps: Steps) -> Iterable[Condition]:
 sem = Function("semantically_before", Message, Message, Bool)
 """sem(m, x): the send of x depends on the send of m."""
 waits_for = Function("waits_for", Message, Bool)
-"""The copy of M to j names this message, and j holds the copy back until that message is delivered."""
+"""waits_for(m): j holds back the copy of M until m is delivered."""
 
 
 def in_order(delivered: Relation) -> z3.BoolRef:
-    """With each of its messages, this set of deliveries at j has all messages to j on which that one depends."""
+    """Return the formula: this set of deliveries at j is closed under semantic dependency."""
     return ForAll([m, n], Implies(And(delivered(n), sem(m, n), dest(m, j)), delivered(m)))
 
 
 def precedes(first: z3.ExprRef) -> z3.BoolRef:
-    """Semantic order asks that j delivers this message before M."""
+    """Return the formula: semantic order requires j to deliver `first` before M."""
     return And(sem(first, M), dest(first, j))
 
 
 def required(first: z3.ExprRef) -> z3.BoolRef:
-    """It must precede M, its delivery did not happen before M was sent, and no other such message depends on it."""
+    """Return the formula: `first` is a latest message that must precede M, not known delivered at M's send."""
     return And(precedes(first), Not(delivered_before(M, first, j)), ForAll([n], Not(And(precedes(n), sem(first, n)))))
 
 
 def passes(delivered: Relation) -> z3.BoolRef:
-    """After these deliveries, j may deliver M."""
+    """Return the formula: after these deliveries, j may deliver M."""
     return ForAll([m], Implies(waits_for(m), delivered(m)))
 
 
@@ -97,18 +98,18 @@ ENOUGH = (
     gk_ks.has_last(lambda m: And(precedes(m), Not(S.has(j, m))), Const("last", Message)),
     precedes(M1),
 )
-"""The run has kept semantic order so far; M waited for all required messages; and M1 must precede M."""
+"""Hypotheses: the run has kept semantic order, M waited for all required messages, and M1 must precede M."""
 LACKING = (
     *RELATION,
     in_order(lambda m: delivered_before(M, m, j)),
     required(M1),
     ForAll([m], Implies(waits_for(m), And(precedes(m), m != M1))),
 )
-"""M waits only for messages that must precede it, and not for the required message M1."""
+"""Hypotheses: M waits only for messages that must precede it, but not for the required message M1."""
 
 
 def exact(steps: Steps) -> Iterable[Condition]:
-    """Necessity: cut the run to the past of M's send, and let j deliver all that must precede M, except M1."""
+    """Yield both directions. For necessity, j delivers all of M's predecessors except M1, and then M."""
 
     def others(m: z3.ExprRef) -> z3.BoolRef:
         return Or(delivered_before(M, m, j), And(precedes(m), m != M1))

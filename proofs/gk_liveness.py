@@ -1,8 +1,8 @@
-"""GK, that nothing waits in vain, under each variant for which Theorem 1 is proved: of the messages to its destination
-that happened before it, a message waits for those that SP counts, and for those of its own sender.
+"""Liveness of Gambhire-Kshemkalyani (GK), in each variant for which Theorem 1 is proved.
 
-E1 decides which of them SP counts. The paper states no liveness; R1 asks for counts, and these never exceed the
-messages of the past.
+Among its causal predecessors to the same destination, a message waits only for those of its own sender and those that
+its matrix SP counts, as decided by the test E1. The paper states no liveness. It holds because the counts that the
+delivery condition R1 waits for never exceed the messages in the past.
 """
 
 from __future__ import annotations
@@ -30,13 +30,13 @@ DUE = And(
     Not(GK.pasts.delivered(j, X)),
     ForAll([x], Implies(And(happens_before(x, X), to(x, j), counted), GK.pasts.delivered(j, x))),
 )
-"""The message of X to j is not delivered, and those to j are that happened before it and that SP counts or that are of
-the same sender: for the others, which SC counts, it does not wait."""
+"""The message of X is undelivered at j, and its predecessors that SP counts or that have the same sender are delivered
+there. It does not wait for the others, which SC counts."""
 
 
 def deliverable(steps: Steps) -> Iterable[Condition]:
-    """It passes R1, since the last message of each sender that is counted is one of them; and the channel gives it,
-    since older messages of its sender are. So it may be delivered at any F that is the next event, and of it."""
+    """Yield the conditions that a due message can be delivered as the next event F. It passes R1, since the last
+    counted message of each sender is delivered, and the channel releases it, since its sender's older ones are."""
     delivered = GK.pasts.delivered
     total = If(k == proc(X), GK.SP(X, k, j) + GK.SC(X, k, j), GK.SP(X, k, j))
     last = And(GK.pasts.happened(Y), to(Y, j), proc(Y) == k, index(Y, j) == total)
@@ -59,8 +59,8 @@ def deliverable(steps: Steps) -> Iterable[Condition]:
 
 
 def tested(steps: Steps) -> Iterable[Condition]:
-    """Of sends of Figure 3: what CONC counts is moved to PREV, and so waited for, just when the send depends on an
-    event of its process after the last one for which this was so."""
+    """Yield the conditions that a send moves CONC into PREV, where receivers wait for it, exactly if it depends on an
+    event of its process after the last event that did so."""
     send = FIFO.actions(GK, steps)[0]
     carried = And(send.after.SP(F, k, d) == GK.PREV(i, k, d), send.after.SC(F, k, d) == GK.CONC(i, k, d))
     known = (*FIFO.hypotheses, send.guard)

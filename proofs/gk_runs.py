@@ -1,5 +1,7 @@
-"""Runs of Gambhire and Kshemkalyani's algorithm with few, named processes and events, of which Z3 says what is false in
-them. Every quantifier is written out, and the state after each step has names of its own."""
+"""Scripted runs of the Gambhire-Kshemkalyani algorithm over a few named events, for refutations and non-vacuity checks.
+
+Quantifiers are expanded over the named elements, and each step gets fresh state symbols.
+"""
 
 from __future__ import annotations
 
@@ -24,13 +26,13 @@ from .steps import ALL_STEPS, Action, Steps
 State = TypeVar("State")
 
 NUMBERS = 3
-"""Numbers of messages are looked at as far as this."""
+"""Quantifiers over message numbers range from 1 to this."""
 
 
 @dataclass(frozen=True)
 class Happening:
-    """An event of process `at`: a send to `to`, or the delivery of the message of `of`, or neither. It depends on event
-    `on`."""
+    """An event of process `at` that depends on event `on`: a send to `to`, the delivery of the send `of`, or an
+    internal event."""
 
     at: int
     to: frozenset[int] = frozenset()
@@ -39,23 +41,23 @@ class Happening:
 
 
 def send(at: int, *to: int, on: str = "") -> Happening:
-    """Process `at` sends a message to `to`."""
+    """Return the event in which process `at` sends a message to `to`."""
     return Happening(at, frozenset(to), on=on)
 
 
 def internal(at: int, on: str = "") -> Happening:
-    """An internal event of process `at`."""
+    """Return an internal event of process `at`."""
     return Happening(at, on=on)
 
 
 def delivery(at: int, of: str) -> Happening:
-    """The message of the send `of` is delivered at process `at`."""
+    """Return the event in which process `at` delivers the message of the send `of`."""
     return Happening(at, of=of)
 
 
 @dataclass(frozen=True)
 class Script:
-    """Processes, and events by name in the order in which they happen."""
+    """A run to execute: the number of processes, and named events in their order."""
 
     processes: int
     events: Mapping[str, Happening]
@@ -63,7 +65,7 @@ class Script:
 
     @property
     def universe(self) -> dict[z3.SortRef, list[z3.ExprRef]]:
-        """All processes and events, and the first natural numbers."""
+        """The elements of each sort: processes, events and the first natural numbers."""
         return {
             Process: [process(number) for number in range(1, self.processes + 1)],
             Event: [event(name) for name in self.events],
@@ -71,7 +73,7 @@ class Script:
         }
 
     def given(self) -> Iterable[z3.BoolRef]:
-        """What the events are, and that there are no others."""
+        """Yield the formulas that define the events and exclude any others."""
         yield from distinct(self.universe)
         numbers: dict[int, int] = {}
         number_of = {"": 0}
@@ -88,7 +90,7 @@ class Script:
             yield from closed(function, self.universe)
 
     def run(self, variant: Variant) -> Run:
-        """The run of this script, from the initial state."""
+        """Encode the run of this script from the initial state."""
         some = gk.some_state()
         state, formulas = some, [*self.given(), grounded(gk.initial(some), self.universe)]
         for function in functions(some):
@@ -110,16 +112,16 @@ EVERY_STEP = Script(
 
 @dataclass(frozen=True)
 class ReachedInduction(InductionByLemmas[State]):
-    """An induction on top of another one, whose invariant is `known` and whose actions are `below`: its own actions are
-    these with more in the guard and in the state. The witness is a run with every kind of step: this is stronger than
-    a state of the invariant for each."""
+    """An induction that refines a base induction, whose invariant is `known` and whose actions are `below`. Its own
+    actions add to their guards and state. Its non-vacuity check is a run with every kind of step, which is stronger
+    than one invariant state per action."""
 
     variant: Variant = gk.FIGURE_3
     below: Callable[[State, Steps], Sequence[Action]] = lambda state, steps: ()
     known: Callable[[State], Named] = lambda state: ()
 
     def conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
-        """Those of the induction, and that its actions are actions of the one below."""
+        """Return the usual conditions, and that each guard implies the guard of the base action."""
         pairs = zip(self.actions(self.state, steps), self.below(self.state, steps), strict=True)
         of_below = [
             Condition(f"{self.name}: {own.name} is one of events", (own.guard,), other.guard) for own, other in pairs
@@ -128,39 +130,39 @@ class ReachedInduction(InductionByLemmas[State]):
 
     @property
     def hypotheses(self) -> tuple[z3.BoolRef, ...]:
-        """What is known and the invariant, of the state before a step."""
+        """The base invariant and this invariant in the state before a step."""
         return (*(formula for _, formula in self.known(self.state)), *super().hypotheses)
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
-        """What must be satisfiable for the run to be possible."""
+        """Return the formulas that are satisfiable if the run `EVERY_STEP` is possible."""
         return [(f"{self.name}: {EVERY_STEP.name} is possible", EVERY_STEP.run(self.variant).formulas)]
 
 
 @dataclass(frozen=True)
 class Run:
-    """The state at the end of a run, and what must be satisfiable for the run to be possible."""
+    """An encoded run: its final state, and formulas that are satisfiable if it is possible."""
 
     script: Script
     state: gk.GK
     formulas: tuple[z3.BoolRef, ...]
 
     def after(self, goal: Callable[[gk.GK], z3.BoolRef]) -> z3.BoolRef:
-        """The goal, of the state at the end."""
+        """Return `goal` applied to the final state, with its quantifiers expanded."""
         return grounded(goal(self.state), self.script.universe)
 
 
 def process(number: int) -> z3.ExprRef:
-    """A process by its number, from 1."""
+    """Return the constant for a process, numbered from 1."""
     return Const(f"P{number}", Process)
 
 
 def event(name: str) -> z3.ExprRef:
-    """An event by its name."""
+    """Return the constant for a named event."""
     return Const(name, Event)
 
 
 def taken(s: gk.GK, E: z3.ExprRef, what: Happening, variant: Variant) -> Action:
-    """The step of an event."""
+    """Return the action that performs a scripted event."""
     if what.of:
         return gk.receive(s, process(what.at), E, event(what.of), variant)
     return gk.local_event(s, process(what.at), E, bool(what.to), variant, ALL_STEPS)

@@ -1,8 +1,8 @@
-"""GK, Theorem 1 and Lemmas 2 to 4, Property 2, and what is left of the algorithm if E1 is true at every send.
+"""Proofs and refutations for Gambhire-Kshemkalyani (GK): Theorem 1, Lemmas 2 to 4, Property 2, reduction to RST.
 
-Theorem 1 holds of Figure 3 as printed if messages of a channel are delivered in their order (X-4c, X-4d), and not
-without: E7 leaves the message of a send whose E1 is true in CONC although it is within MCV (GK-1a), and R1 compares
-counts (GK-2a). Lemmas 3 and 4 are false for the first of these reasons.
+Theorem 1 (semantic causal order) holds for Figure 3 as printed only if each channel delivers in order (X-4c, X-4d).
+There are two reasons: step E7 leaves a message in CONC although it lies within MCV (GK-1a), and R1 compares only counts
+(GK-2a). The first also makes Lemmas 3 and 4 false. `gk` defines the transition system and its variants.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ Refuting = Callable[[], Sequence[Condition]]
 def induction(
     name: str, variant: Variant, facts: Callable[[GK], Named], in_order: bool = False
 ) -> ReachedInduction[GK]:
-    """An induction for a variant; `in_order` where the lemmas on the order of deliveries are needed."""
+    """Return the induction for a variant. `in_order` adds the lemmas about the order of deliveries."""
 
     def actions(s: GK, steps: Steps) -> Sequence[Action]:
         local = (gk.local_event(s, i, F, sends, variant, steps) for sends in (True, False))
@@ -62,12 +62,12 @@ def induction(
 
 
 def ordered(variant: Variant) -> Callable[[GK], Named]:
-    """What gives semantic causal order."""
+    """Return the invariant that implies semantic causal order."""
     return lambda s: [*gk.counts(s), *gk.facts_of_figure_3(s), *gk.deliveries(s, variant)]
 
 
 def no_CONC(s: GK) -> Named:
-    """With GK-12b."""
+    """Return the invariant under GK-12b, where E1 is always true: copies carry an empty SC."""
     sent = gk.sends(s, x)
     return [
         ("copies carry no SC", ForAll([x, k, d], Implies(sent, And(s.SP(x, k, d) >= 0, s.SC(x, k, d) == 0)))),
@@ -84,7 +84,7 @@ IS_RST = induction("GK-12b", ALWAYS, no_CONC)
 
 
 def safety(*inductions: ReachedInduction[GK]) -> Callable[[Steps], Iterable[Condition]]:
-    """Semantic causal order is a conjunct of the invariants; here it is in the words of the definition."""
+    """Return the conditions that restate the invariants' semantic causal order as the paper defines it."""
 
     def conditions(steps: Steps) -> Iterable[Condition]:
         depends = (S.pasts.delivered(j, F), sem(X, F), to(X, j))
@@ -95,23 +95,23 @@ def safety(*inductions: ReachedInduction[GK]) -> Callable[[Steps], Iterable[Cond
 
 
 def sent_within(s: GK, vector: Callable[..., z3.ArithRef], represented: Callable[..., z3.BoolRef]) -> z3.BoolRef:
-    """The messages represented at p are just those of the first vector(p, k) events of every k."""
+    """Return the formula: p represents exactly the messages of the first vector(p, k) events of each k."""
     sent = And(s.pasts.happened(x), to(x, d))
     return ForAll([p, x, d], Implies(sent, represented(p, x, d) == (num(x) <= vector(p, proc(x)))))
 
 
 def in_PREV(s: GK) -> Callable[..., z3.BoolRef]:
-    """The message of x to d is among those that PREV of p counts."""
+    """Return the relation: PREV of p counts the message of x to d."""
     return lambda p, x, d: index(x, d) <= s.PREV(p, proc(x), d)
 
 
 def in_both(s: GK) -> Callable[..., z3.BoolRef]:
-    """The same of PREV and CONC."""
+    """Return the relation: PREV + CONC of p counts the message of x to d."""
     return lambda p, x, d: index(x, d) <= s.PREV(p, proc(x), d) + s.CONC(p, proc(x), d)
 
 
 def lemma_2(steps: Steps) -> Iterable[Condition]:
-    """After all steps (GK-14a), and as attached (GK-14b), where the past is that before the send."""
+    """Yield Lemma 2 for states after a step (GK-14a), and for copies, without their own message (GK-14b)."""
     yield Condition("GK L2", COUNTS.hypotheses, sent_within(S, S.pasts.ECV, in_both(S)))
     total = S.SP(F, proc(X), d) + S.SC(F, proc(X), d)
     known = (gk.sends(S, F), S.pasts.happened(X), to(X, d), X != F)
@@ -120,19 +120,19 @@ def lemma_2(steps: Steps) -> Iterable[Condition]:
 
 
 def lemma_3(s: GK) -> z3.BoolRef:
-    """PREV counts the messages up to MCV."""
+    """Return Lemma 3: PREV counts the messages up to MCV."""
     return sent_within(s, s.pasts.MCV, in_PREV(s))
 
 
 def lemma_4(s: GK) -> z3.BoolRef:
-    """CONC counts those after MCV, up to ECV."""
+    """Return Lemma 4: CONC counts the messages after MCV, up to ECV."""
     mine = And(index(x, d) > s.PREV(p, proc(x), d), in_both(s)(p, x, d))
     after = And(num(x) > s.pasts.MCV(p, proc(x)), num(x) <= s.pasts.ECV(p, proc(x)))
     return ForAll([p, x, d], Implies(And(s.pasts.happened(x), to(x, d)), mine == after))
 
 
 def of_states_and_copies(name: str, of_states: Callable[[GK], z3.BoolRef], after: bool) -> Proving:
-    """The lemma at all events, and of copies, with the message itself left out (GK-14b, GK-15b)."""
+    """Return the conditions of a lemma for all states, and for copies without their own message."""
 
     def conditions(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"GK {name}", LEMMAS.hypotheses, of_states(S))
@@ -147,7 +147,7 @@ def of_states_and_copies(name: str, of_states: Callable[[GK], z3.BoolRef], after
 
 
 def never_decrease(steps: Steps) -> Iterable[Condition]:
-    """At every step of Figure 3 as printed, whatever the channel."""
+    """Yield Property 2: no step of Figure 3 as printed decreases MCV or PREV, on any channel."""
     for action in COUNTS.actions(S, steps):
         known = (*COUNTS.hypotheses, action.guard)
         grows = action.after.pasts.MCV(p, k) >= S.pasts.MCV(p, k)
@@ -156,7 +156,7 @@ def never_decrease(steps: Steps) -> Iterable[Condition]:
 
 
 def is_rst(steps: Steps) -> Iterable[Condition]:
-    """Steps are those of RST (models/README.md) with SENT = PREV + CONC, and ST = SP: s1, s2, d1, d3 to d5."""
+    """Yield the conditions that each step equals that of Raynal-Schiper-Toueg, with SENT = PREV + CONC, ST = SP."""
     sent, _, delivered = IS_RST.actions(S, steps)
 
     def SENT(s: GK, p: z3.ExprRef) -> z3.ArithRef:
@@ -178,7 +178,7 @@ def is_rst(steps: Steps) -> Iterable[Condition]:
 
 
 def refuted(name: str, script: Script, variant: Variant, goal: Callable[[GK], z3.BoolRef]) -> Refuting:
-    """The statement at the end of a run."""
+    """Return a function that builds the condition to refute: `goal` holds at the end of the script."""
 
     def conditions() -> list[Condition]:
         run = script.run(variant)
@@ -188,14 +188,14 @@ def refuted(name: str, script: Script, variant: Variant, goal: Callable[[GK], z3
 
 
 def check(*readings: str, sends: int = 3, dests: str = "unicast", **options: str) -> tuple[str, ...]:
-    """The arguments of `precede check gk`."""
+    """Return the arguments for `precede check gk`."""
     more = [text for name, value in options.items() for text in (f"--{name}", value)]
     read = [text for id in readings for text in ("--reading", id)]
     return ("gk", "--sends", str(sends), "--dests", dests, *read, *more)
 
 
 OWN = Script(3, {"x": send(1, 2), "y": send(1, 3, on="x"), "z": send(1, 3, on="y"), "r": delivery(3, "z")})
-"""z depends on y, whose E1 is true; z overtakes it."""
+"""A run in which z depends on y, whose E1 is true, and overtakes it."""
 OVERTAKEN = Script(
     3,
     {
@@ -207,9 +207,9 @@ OVERTAKEN = Script(
         "w": delivery(3, "z"),
     },
 )
-"""z depends on x; at 3, y has overtaken x and is counted in its place."""
+"""A run in which z depends on x. At process 3, y overtakes x and is counted in its place."""
 TWICE = Script(2, {"x": send(1, 2), "y": send(1, 2, on="x")})
-"""y depends on x: MCV is 2, and PREV counts x alone."""
+"""A run in which y depends on x, so that MCV is 2 while PREV counts only x."""
 
 ORDERED = "no message is lost or duplicated; messages of a channel are delivered in their order"
 MULTICAST = "E7 and R3 count all destinations of a multicast (GK-3b)"
@@ -218,7 +218,7 @@ ANY = "no message is lost or duplicated; channels need not be FIFO"
 
 
 def order_at_end(s: GK) -> z3.BoolRef:
-    """Semantic causal order."""
+    """Return the formula for semantic causal order in this state."""
     return semantic_order(s.pasts)
 
 

@@ -1,7 +1,7 @@
-"""Formulas written out over a few named elements of each sort.
+"""Grounding: expanding the quantifiers of a formula over a finite universe, a few named elements of each sort.
 
-If the named elements are all there are, and the values of functions are among them, then what is written out says the
-same; of whole numbers, only those named are looked at, which is enough where a formula speaks of smaller ones alone.
+The result is equivalent if there are no other elements and all function values are named elements. Integer quantifiers
+range over the listed integers only, which suffices for formulas that concern no larger ones.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ has_quantifiers = z3.Probe("has-quantifiers")
 
 
 def closed(function: z3.FuncDeclRef, universe: Universe) -> list[z3.BoolRef]:
-    """The values of a function are named elements, where they are no truth values or numbers."""
+    """Return the axioms that the function's values are named elements, unless they are Booleans or integers."""
     if function.range() not in universe or function.range() == z3.IntSort():
         return []
     values = universe[function.range()]
@@ -28,23 +28,23 @@ def closed(function: z3.FuncDeclRef, universe: Universe) -> list[z3.BoolRef]:
 
 
 def arguments(function: z3.FuncDeclRef, universe: Universe) -> Iterable[tuple[z3.ExprRef, ...]]:
-    """All arguments of a function."""
+    """Return all argument tuples of a function over the universe."""
     return product(*(universe[function.domain(place)] for place in range(function.arity())))
 
 
 def functions(template: Any) -> list[z3.FuncDeclRef]:
-    """The relations and functions of a state."""
+    """Return the relation and function symbols of a state, including those of nested dataclasses."""
     values = [getattr(template, field.name) for field in fields(template)]
     return [one for value in values for one in (functions(value) if is_dataclass(value) else [value])]
 
 
 def distinct(universe: Universe) -> list[z3.BoolRef]:
-    """Different names are different elements."""
+    """Return the axioms that different names denote different elements."""
     return [Distinct(*some) for some in universe.values() if len(some) > 1]
 
 
 def grounded(formula: z3.ExprRef, universe: Universe) -> z3.ExprRef:
-    """The formula without quantifiers."""
+    """Return the formula with all quantifiers expanded over the universe."""
     if z3.is_bool(formula) and not has_quantifiers(formula):
         return formula
     return written_out(formula, universe, {})
@@ -55,7 +55,7 @@ def written_out(
     universe: Universe,
     seen: dict[int, tuple[z3.ExprRef, z3.ExprRef]],
 ) -> z3.ExprRef:
-    """The same; `seen` holds what has been written out, by the numbers of formulas, and keeps these alive."""
+    """Expand quantifiers recursively. `seen` caches results by formula id and keeps the formulas alive."""
     if formula.get_id() in seen:
         return seen[formula.get_id()][1]
     if z3.is_quantifier(formula):

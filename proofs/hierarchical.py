@@ -1,10 +1,11 @@
-"""Hierarchical organisation (Kshemkalyani, Singhal 1998, Section 7.1; KS-30a), as a transition system for any number of
-processes and clusters. A process sends to its representative; the representatives send to each other by an algorithm
-that keeps causal order among them; a representative sends to the others in its cluster. The channels between a process
-and its representative are FIFO, and nothing is carried on them.
+"""The hierarchical organisation (Kshemkalyani and Singhal 1998, Section 7.1; reading KS-30a) as a Z3 transition system.
 
-Of the algorithm among the representatives only this is used: one delivers a message when it has delivered all messages
-to it that were sent before, among them. KS is such an algorithm (C-KS-T4, C-KS-T5).
+There are any number of processes and clusters. A process sends up to its cluster's representative, representatives send
+across to each other in causal order, and each sends down to its cluster. Channels up and down are FIFO and carry no
+control information. `pasts` defines the shared symbols (`hb`, `dest`).
+
+The only assumption about the algorithm among representatives is that each delivers a message once it has delivered its
+causal predecessors among them. The KS algorithm satisfies this (C-KS-T4, C-KS-T5).
 """
 
 from __future__ import annotations
@@ -21,25 +22,25 @@ from .steps import ALL_STEPS, Action, Steps
 LABELS = ("FIFO up", "r1", "FIFO down")
 
 rep = Function("rep", Process, Process)
-"""The representative of the cluster of a process."""
+"""rep(p): the representative of the cluster of p."""
 reaches = Function("reaches", Message, Process, Bool)
 """reaches(m, r): m goes to a process that r represents."""
 zone_hb = Function("zone_hb", Message, Message, Bool)
-"""zone_hb(m, x): m was in the past of its representative, among representatives, just before it sent x to them."""
+"""zone_hb(m, x): m happened before x in the run among the representatives."""
 
 CLUSTERS = (
     ("a representative represents itself", ForAll([p], rep(rep(p)) == rep(p))),
     ("a message reaches the representatives of its destinations",
      ForAll([m, p], reaches(m, p) == Exists([d], And(dest(m, d), rep(d) == p)))),
 )  # fmt: skip
-"""What is given of clusters."""
+"""The axioms about clusters."""
 
 
 @dataclass(frozen=True)
 class Hierarchical:
-    """pasts: what happened. passed(m): the representative of its sender has sent m on. taken(r, m): r has delivered m,
-    among the representatives; zone_past(r, m): the send of m to them is in its past there. ahead(r, m, n): r has sent
-    m down before n."""
+    """The state. passed(m): the representative of m's sender has forwarded m. taken(r, m): r has delivered m from
+    another representative. zone_past(r, m): m is in r's past among the representatives. ahead(r, m, n): r sent m down
+    before n."""
 
     pasts: Pasts
     passed: Relation
@@ -48,12 +49,12 @@ class Hierarchical:
     ahead: Relation
 
     def down(self, r: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-        """r has sent m to those of its cluster to which it goes."""
+        """Return the formula: r has sent m down to its destinations in r's cluster."""
         return Or(self.taken(r, m), And(self.passed(m), rep(sender(m)) == r))
 
 
 def some_state() -> Hierarchical:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return Hierarchical(
         some_pasts(),
         Function("passed", Message, Bool),
@@ -64,13 +65,13 @@ def some_state() -> Hierarchical:
 
 
 def initial(s: Hierarchical) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     nothing = Not(Or(s.passed(m), s.taken(p, m), s.zone_past(p, m)))
     return And(s.pasts.initially(), ForAll([p, m], nothing), ForAll([p, m, n], Not(s.ahead(p, m, n))))
 
 
 def sent_down(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
-    """r has delivered M, if M goes to it, and sends it to the others of its cluster."""
+    """Return the state after r delivers M, if r is a destination, and sends it down to its cluster."""
     return replace(
         s,
         pasts=either(dest(M, r), s.pasts.after_delivery(r, M), s.pasts),
@@ -79,7 +80,7 @@ def sent_down(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
 
 
 def passed_on(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
-    """r, which represents the sender of M, sends it to the representatives and down."""
+    """Return the state after r, the representative of M's sender, sends M across and down."""
     return replace(
         sent_down(s, r, M),
         passed=lambda m: Or(m == M, s.passed(m)),
@@ -88,32 +89,32 @@ def passed_on(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
 
 
 def remembered(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The past of M among the representatives is that of r now."""
+    """Return the formula: M's past among the representatives is the current past of r."""
     return ForAll([m], zone_hb(m, M) == s.zone_past(r, m))
 
 
 def send(s: Hierarchical, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M to its representative."""
+    """Return the action in which i sends M to its representative."""
     guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), rep(i) != i)
     return Action("send", guard, replace(s, pasts=s.pasts.after_send(i, M)))
 
 
 def send_itself(s: Hierarchical, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i, a representative, sends M on at once."""
+    """Return the action in which the representative i sends M and forwards it at once."""
     guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), rep(i) == i, remembered(s, i, M))
     sent = passed_on(s, i, M)
     return Action("send of a representative", guard, replace(sent, pasts=s.pasts.after_send(i, M)))
 
 
 def up(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """r takes the next message of a process of its cluster, and sends it on."""
+    """Return the action in which r takes the next message of a cluster member and forwards it."""
     fifo = steps("FIFO up", ForAll([m], Implies(before(m, M), s.passed(m))), BoolVal(True))
     guard = And(s.pasts.sent(M), rep(sender(M)) == r, Not(s.passed(M)), fifo, remembered(s, r, M))
     return Action("passing up", guard, passed_on(s, r, M))
 
 
 def across(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """r1: r delivers M, which comes from another representative, in causal order among them."""
+    """Return the action r1: r delivers M from another representative, in causal order among them."""
     due = ForAll([m], Implies(And(zone_hb(m, M), reaches(m, r), rep(sender(m)) != r), s.taken(r, m)))
     copy = And(s.passed(M), reaches(M, r), rep(r) == r, rep(sender(M)) != r, Not(s.taken(r, M)))
     after = replace(
@@ -125,7 +126,7 @@ def across(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STE
 
 
 def receive(s: Hierarchical, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """j receives and delivers the next copy from its representative."""
+    """Return the action in which j delivers the next copy from its representative."""
     due = ForAll([m], Implies(And(s.ahead(rep(j), m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
     copy = And(s.down(rep(j), M), dest(M, j), rep(j) != j, Not(s.pasts.delivered(j, M, j)))
     after = replace(s, pasts=s.pasts.after_delivery(j, M))
@@ -133,7 +134,7 @@ def receive(s: Hierarchical, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_ST
 
 
 def facts(s: Hierarchical) -> list[tuple[str, z3.BoolRef]]:
-    """What passes where, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts about messages that pass up, across and down."""
     sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
     return [
         ("no process sends to itself", ForAll([x], Implies(sent(x), Not(dest(x, sender(x)))))),

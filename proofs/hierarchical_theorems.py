@@ -1,4 +1,7 @@
-"""The hierarchical organisation keeps causal order, and whatever comes first can always move on."""
+"""Proof that clusters with representatives (see `hierarchical`) preserve causal order and never block a message.
+
+`S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ r = Const("r", Process)
 
 
 def is_known(s: Hierarchical, action: Action) -> list[tuple[str, z3.BoolRef]]:
-    """Whatever happened before M is known to the representative that passes it on."""
+    """Return the lemmas that the representative that forwards M knows all messages in M's past."""
     if action.name != "passing up":
         return []
     return [SENDER_ORDER, ("what happened before it is known", ForAll([m], Implies(hb(m, M), s.zone_past(r, m))))]
@@ -47,7 +50,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the paper; and the next message on each channel moves."""
+    """Yield the conditions for causal order, and that the next message on each channel can advance."""
     delivered = S.pasts.delivered
     yield delivered_in_order("hierarchical: M is delivered before M'", INDUCTION)
     first = ForAll([m], Implies(before(m, M), S.passed(m)))

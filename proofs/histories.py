@@ -1,14 +1,16 @@
-"""Histories instead of interleavings (checker/histories/README.md): the closure covers every run, of any model whose
-steps are local, for any number of processes and steps and any bound on the sends.
+"""Z3 model for the soundness proof of the histories engine: its closure covers every run of any model with local steps.
 
-A message stands here for an event, a step that transmits: in a direct model the send of a message, else any step with
-packets of any kind. Of the model nothing is assumed but that a step depends on the state of one process and at most one
-copy: what it may answer is a relation. The closure is any relation that keeps the rules. What is remembered of an event
-beyond which one it is, is fixed when it is made; light pasts remember less: whoever tells less apart only adds to the
-closure.
+The engine (checker/histories/README.md) computes a closure, a set of process states and copies annotated with their
+causal pasts, instead of exploring interleavings. The number of processes and steps and the bound on sends are
+arbitrary.
 
-The network is arbitrary too: `blocks` says which copies keep later ones of their channel back, `lost` and `repeated`
-which copies the faults strike. A crash or a restart is a step of a process by itself.
+Here a `Message` stands for an event, that is, any step that transmits packets. The model is an arbitrary relation in
+which a step depends on one process state and at most one copy. The closure is any relation closed under
+`closure_rules`. The data recorded about an event is fixed when it occurs; light pasts record less, which only enlarges
+the closure.
+
+The network is arbitrary too: `blocks` says which copies hold back later ones in their channel, and `lost` and
+`repeated` say which copies suffer faults. A crash or restart is an internal step.
 """
 
 from __future__ import annotations
@@ -29,15 +31,15 @@ LABELS = ("start", "move", "send", "copies", "meet", "answer", "answered copies"
 Messages = z3.DeclareSort("Messages")
 """Sets of events."""
 Copy = z3.DeclareSort("Copy")
-"""What one event transmits to one process; it may transmit several copies to the same."""
+"""Packets from one event to one process. An event may transmit several to the same process."""
 Copies = z3.DeclareSort("Copies")
 """Sets of copies."""
 Local = z3.DeclareSort("Local")
-"""States of a process, as the model has them."""
+"""Local states of a process in the model."""
 Content = z3.DeclareSort("Content")
-"""What a copy carries."""
+"""The control information that a copy carries."""
 Answer = z3.DeclareSort("Answer")
-"""What a model answers: the next state, and what each copy carries."""
+"""The result of a model's step: the next state and the content of each copy."""
 
 S, T, K, Q = Consts("S T K Q", Messages)
 R = Const("R", Copies)
@@ -54,22 +56,23 @@ joined = Function("joined", Messages, Messages, Messages)
 holds = Function("holds", Copies, Copy, Bool)
 with_copy = Function("with_copy", Copies, Copy, Copies)
 within = Function("within", Messages, Bool)
-"""within(S): the bound allows the sends among these events."""
+"""within(S): the sends among the events S do not exceed the bound."""
 
 starts = Function("starts", Process, Local, Bool)
 moves = Function("moves", Local, Answer, Bool)
 sends = Function("sends", Local, Message, Answer, Bool)
 receives = Function("receives", Local, Content, Copy, Answer, Bool)
 answers = Function("answers", Local, Content, Copy, Message, Answer, Bool)
-"""Steps of a process by itself, without an event and with one; receipts, without an event and with one."""
+"""The model's steps: `moves` and `sends` receive nothing, `receives` and `answers` a copy. `sends` and `answers`
+transmit."""
 state_of = Function("state_of", Answer, Local)
 carried = Function("carried", Answer, Copy, Content)
 
 ahead = Function("ahead", Copy, Copy, Bool)
 """ahead(e, c): the copy e entered the channel of c before c."""
 blocks = Function("blocks", Local, Copy, Bool)
-"""blocks(L, e): in the state L nothing may overtake e. On unordered channels that is never so, under fifo-delivery
-always, and under fifo if L accepts e."""
+"""blocks(L, e): no copy may overtake e when the receiver is in state L. This holds never on unordered channels, always
+under fifo-delivery, and under fifo if L accepts e."""
 lost = Function("lost", Copy, Bool)
 repeated = Function("repeated", Copy, Bool)
 
@@ -79,9 +82,9 @@ CHANNELS = (
 )  # fmt: skip
 
 in_states = Function("in_states", Process, Messages, Copies, Local, Bool)
-"""in_states(p, K, R, L): the closure has the state L of p, which knows K and has received R."""
+"""in_states(p, K, R, L): the closure contains state L of p, with known events K and received copies R."""
 in_copies = Function("in_copies", Copy, Messages, Content, Bool)
-"""in_copies(c, Q, a): the closure has the copy c, which carries a; before its event Q was known."""
+"""in_copies(c, Q, a): the closure contains copy c with content a, whose event has the past Q."""
 
 SETS = (
     ("no events", ForAll([m], Not(has(nothing, m)))),
@@ -95,13 +98,13 @@ SETS = (
 
 
 def brought(K: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef) -> z3.ExprRef:
-    """What is known after the receipt of a copy by a process that knew K."""
+    """Return the events that a process knows after receiving c, if it knew K and c's event has the past Q."""
     return joined(K, with_one(Q, of(c)))
 
 
 def compatible(K: z3.ExprRef, R: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef, steps: Steps = ALL_STEPS) -> Named:
-    """Whether a state whose process knows K and has received R, and a copy to it before whose event Q was known, may
-    meet: the conditions of the page, by their numbers."""
+    """Return the conditions under which a state (known events K, received copies R) can coexist with a copy c to it
+    whose event has the past Q. They are numbered as in the engine's README."""
     theirs = with_one(Q, of(c))
     agree = Or(has(K, n), has(theirs, m))
     first = And(Implies(has(K, n), has(K, m)), Implies(has(theirs, n), has(theirs, m)))
@@ -120,24 +123,24 @@ def compatible(K: z3.ExprRef, R: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef, steps
 
 
 def at_front(R: z3.ExprRef, L: z3.ExprRef, c: z3.ExprRef, steps: Steps = ALL_STEPS) -> z3.BoolRef:
-    """Whether the channel lets the state L, which has received R, take c. This reads nothing of a global state."""
+    """Return the formula: the channel lets state L, which has received R, take c. It uses local data only."""
     gone = Or(holds(R, e), steps("losses", lost(e), z3.BoolVal(False)))
     return ForAll([e], Implies(And(ahead(e, c), blocks(L, e)), gone))
 
 
 def all_of(named: Named) -> tuple[z3.BoolRef, ...]:
-    """The formulas without their names."""
+    """Return the formulas without their names."""
     return tuple(formula for _, formula in named)
 
 
 def is_next(K: z3.ExprRef, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """M is the next event of i, which knows K before it, within the bound."""
+    """Return the formula: M is the next event of i, has the past K, and stays within the bound."""
     own = Implies(sender(m) == i, has(K, m) == before(m, M))
     return And(sender(M) == i, ForAll([m], And(has(K, m) == hb(m, M), own)), within(with_one(K, M)))
 
 
 def rules(steps: Steps) -> Named:
-    """What the closure is closed under."""
+    """Return the rules that generate the closure, without those that `steps` disables."""
     there = in_states(p, K, R, L)
     sent = And(there, is_next(K, p, M), sends(L, M, A))
     after = brought(K, C, Q)
@@ -165,9 +168,9 @@ def rules(steps: Steps) -> Named:
 
 @dataclass(frozen=True)
 class Run:
-    """A global state. made(m): the event m is made; past(p, m): p knows of it, local(p): the state of p; known(p): the
-    events that it knows; received(p): the copies that it has received; known_before(m): what was known before the
-    event m; content(c): what the copy c carries; happened: the events that are made."""
+    """A global state. made(m): event m has occurred. past(p, m): p knows of m. local(p), known(p), received(p): the
+    state, known events and received copies of p. known_before(m): the past of event m. content(c): the content of copy
+    c. happened: the set of events so far."""
 
     made: Relation
     past: Relation
@@ -180,7 +183,7 @@ class Run:
 
 
 def some_run() -> Run:
-    """Any state."""
+    """Return an arbitrary global state, made of uninterpreted functions."""
     return Run(
         Function("made", Message, Bool),
         Function("past", Process, Message, Bool),
@@ -194,7 +197,7 @@ def some_run() -> Run:
 
 
 def initial(s: Run) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: every process is in a start state, and no event has occurred."""
     start = And(starts(p, s.local(p)), s.known(p) == nothing, s.received(p) == no_copies)
     return And(
         ForAll([m], Not(s.made(m))),
@@ -206,12 +209,12 @@ def initial(s: Run) -> z3.BoolRef:
 
 
 def step(s: Run, i: z3.ExprRef) -> Run:
-    """The state of i becomes that of the answer."""
+    """Return the global state in which i has the next state from the step result A."""
     return replace(s, local=lambda p: If(p == i, state_of(A), s.local(p)))
 
 
 def event(s: Run, i: z3.ExprRef, M: z3.ExprRef) -> Run:
-    """i has made the event M."""
+    """Return the global state after i performs the event M."""
     return replace(
         s,
         made=lambda m: Or(m == M, s.made(m)),
@@ -224,7 +227,7 @@ def event(s: Run, i: z3.ExprRef, M: z3.ExprRef) -> Run:
 
 
 def receipt(s: Run, C: z3.ExprRef) -> Run:
-    """The copy C is received."""
+    """Return the global state after the copy C is received."""
     news = lambda p, m: And(p == to(C), Or(m == of(C), hb(m, of(C))))  # noqa: E731
     return replace(
         s,
@@ -235,7 +238,7 @@ def receipt(s: Run, C: z3.ExprRef) -> Run:
 
 
 def may_make(s: Run, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """M is the next event of i, its past is that of i now, and the bound allows it."""
+    """Return the formula: M is the next event of i, has i's current past, and stays within the bound."""
     own = Implies(sender(m) == i, s.made(m) == before(m, M))
     return And(
         sender(M) == i,
@@ -246,18 +249,18 @@ def may_make(s: Run, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 
 
 def in_transit(s: Run, c: z3.ExprRef) -> z3.BoolRef:
-    """A copy, or its duplicate, may be in transit."""
+    """Return the formula: the copy c, or a duplicate of it, may be in transit."""
     return And(s.made(of(c)), Or(Not(holds(s.received(to(c)), c)), repeated(c)))
 
 
 def may_arrive(s: Run, c: z3.ExprRef) -> z3.BoolRef:
-    """A copy is in transit, and no copy that is still ahead of it in its channel blocks it."""
+    """Return the formula: c is in transit, and no copy ahead of it in its channel blocks it."""
     in_channel = And(s.made(of(e)), Not(holds(s.received(to(e)), e)), Not(lost(e)))
     return And(in_transit(s, c), ForAll([e], Not(And(ahead(e, c), in_channel, blocks(s.local(to(c)), e)))))
 
 
 def actions(s: Run) -> tuple[Action, ...]:
-    """The steps of one process."""
+    """Return the four kinds of step: with or without a receipt, and with or without an event."""
     there, arrived = s.local(to(C)), may_arrive(s, C)
     after = receipt(s, C)
     return (
@@ -271,7 +274,7 @@ def actions(s: Run) -> tuple[Action, ...]:
 
 
 def facts(s: Run) -> list[tuple[str, z3.BoolRef]]:
-    """What a process knows is its past, pasts are closed, and the closure has everything that there is."""
+    """Return the invariant: known events form a closed past, and the closure has every state and copy."""
     return [
         ("what is known is made", ForAll([p, m], Implies(s.past(p, m), s.made(m)))),
         ("a process knows its events", ForAll([m], Implies(s.made(m), s.past(sender(m), m)))),
@@ -294,7 +297,7 @@ def facts(s: Run) -> list[tuple[str, z3.BoolRef]]:
 
 
 def meeting(s: Run, action: Action) -> Named:
-    """Before a receipt: the state and the copy are compatible."""
+    """Return the lemmas that, before a receipt, the receiver's state and the copy are compatible."""
     if not action.name.startswith("a receipt"):
         return ()
     front = ("the copy is at the front of its channel", at_front(s.received(to(C)), s.local(to(C)), C))
@@ -312,11 +315,11 @@ FEW = And(
     ForAll([L], Const("L1", Local) == L),
     ForAll([a], a == Const("a1", Content)),
 )
-"""Two events of two processes, and a model with one state."""
+"""Size limits for non-vacuity checks: two events, two processes and one local state."""
 
 
 def covering(steps: Steps) -> WitnessedInduction[Run]:
-    """The induction, with a closure that these rules keep."""
+    """Return the induction that a closure under the enabled rules covers every run."""
     return WitnessedInduction(
         "histories",
         X,

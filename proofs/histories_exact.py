@@ -1,10 +1,11 @@
-"""Histories with full pasts (checker/histories/README.md, "When it is exact"): what meets in the closure meets in a
-run, for any number of processes and events.
+"""Z3 model for proving the histories engine exact with full pasts: compatible states and copies occur together.
 
-Unlike in `histories`, two events may be the same send of different runs, so that nothing orders the events of one
-process but what lies in one past. The proof has two parts. What the closure holds has pasts of the form `sound`, since
-its rules keep it. And of a state and a copy that are compatible all events together can be made one after another, each
-with just its own past, after which the receiver has the past of that state, and the copy is in transit.
+See "When it is exact" in checker/histories/README.md; `histories` defines the symbols. Unlike there, two events may be
+the same send in different runs, so the events of a process are ordered only within one past.
+
+The proof has two parts. First, the closure rules keep all pasts `well_formed`. Second, for a compatible state `HERE`
+and copy `C`, the union of their events can be replayed in sequence, each with exactly its own past. Then the receiver
+has the past of `HERE`, and `C` is in transit. The numbers of processes and events are arbitrary.
 """
 
 from __future__ import annotations
@@ -28,15 +29,15 @@ STRICT = z3.Bool("strict")
 """Whether only the oldest copy of a channel can be received (fifo-delivery). The proof holds for both values."""
 
 own_before = Function("own_before", Message, Copy, Bool)
-"""own_before(x, c): the process of the event x had received c before."""
+"""own_before(x, c): the process of event x had received c before x."""
 via = Function("via", Message, Message, Copy)
-"""via(x, m): what the process of x had received, and brought it m."""
+"""via(x, m): the copy through which the process of x learned of m."""
 
 
 @dataclass(frozen=True)
 class Known:
-    """What a process knows: past(m), the events; own(c), the copies that it has received; brought(m), that which
-    brought it the event m."""
+    """The knowledge of process `owner`. past(m): it knows event m. own(c): it has received copy c. brought(m): the copy
+    through which it learned of m."""
 
     owner: z3.ExprRef
     past: Relation
@@ -45,17 +46,17 @@ class Known:
 
 
 def is_closed(past: Relation) -> z3.BoolRef:
-    """What happened before something in it is in it."""
+    """Return the formula: the set of events is closed under happened-before."""
     return ForAll([m, n], Implies(And(past(n), hb(m, n)), past(m)))
 
 
 def comes_with(c: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-    """Who receives the copy c learns of m."""
+    """Return the formula: the receiver of copy c learns of event m."""
     return Or(m == of(c), hb(m, of(c)))
 
 
 def sound(known: Known) -> Named:
-    """The form of what is known in the closure."""
+    """Return the conjuncts that all knowledge in the closure satisfies."""
     both = And(known.past(m), known.past(n), sender(m) == sender(n))
     came = And(known.own(known.brought(m)), comes_with(known.brought(m), m))
     return (
@@ -74,7 +75,7 @@ def sound(known: Known) -> Named:
 
 
 def before_event(x: z3.ExprRef) -> Known:
-    """What was known before an event; a copy received in the same step is part of that."""
+    """Return the knowledge just before event x, including a copy received in the same step."""
     return Known(sender(x), lambda m: hb(m, x), lambda c: own_before(x, c), lambda m: via(x, m))
 
 
@@ -83,21 +84,21 @@ EVENTS = (
     *((f"before an event {name}", ForAll([ANY], formula)) for name, formula in sound(before_event(ANY))),
     ("no event is before itself", ForAll([m], Not(hb(m, m)))),
 )
-"""What is true of every event, since what is known before it is of the closure (see `rules`)."""
+"""Axioms about every event. They hold because the knowledge before it is in the closure (see `rule_conditions`)."""
 
 M, C = Const("M", Message), Const("C", Copy)
 HERE = Known(to(C), Function("here", Message, Bool), Function("own", Copy, Bool), Function("brought", Message, Copy))
-"""A process state of the closure."""
+"""An arbitrary process state in the closure, at the destination of the copy C."""
 
 
 def union(m: z3.ExprRef) -> z3.BoolRef:
-    """What the state and the copy know together."""
+    """Return the formula: the state or the copy knows event m."""
     return Or(HERE.past(m), comes_with(C, m))
 
 
 def compatible(steps: Steps) -> Named:
-    """The conditions of the page, by their numbers. The third is a consequence: the past of the state is closed; the
-    fifth is about the number of the events that the run makes, which are just those of the union."""
+    """Return the compatibility conditions, numbered as in the README. The third follows since the state's past is
+    closed. The fifth bounds the number of events, and the replay performs only those of the union."""
     agree = Or(HERE.past(n), comes_with(C, m))
     everything = (
         ("1", ForAll([m, n], Implies(And(HERE.past(m), comes_with(C, n), sender(m) == sender(n)), agree))),
@@ -108,12 +109,12 @@ def compatible(steps: Steps) -> Named:
 
 
 def given(steps: Steps) -> Named:
-    """A process state and a copy to it, from the closure, that are compatible."""
+    """Return the assumptions: the state and the copy are in the closure and are compatible."""
     return (*EVENTS, *CHANNELS, *sound(HERE), *compatible(steps))
 
 
 def rules(steps: Steps) -> Iterable[Condition]:
-    """The rules of the closure keep the form of what is known."""
+    """Yield the conditions that the closure rules preserve `well_formed`."""
     nothing = Known(to(C), lambda m: BoolVal(False), lambda c: BoolVal(False), lambda m: C)
     for name, formula in sound(nothing):
         yield Condition(f"at first {name}", (), formula)
@@ -136,8 +137,8 @@ def rules(steps: Steps) -> Iterable[Condition]:
 
 @dataclass(frozen=True)
 class Script:
-    """A run that makes the events of the union. made(x): the event x is made; got(c): the copy c is received; past(p,
-    m): p knows of m, and brought(p, m) is what brought it."""
+    """The state of a run that replays the union. made(x): event x has occurred. got(c): copy c is received. past(p, m):
+    p knows of m. brought(p, m): the copy through which p learned of m."""
 
     made: Relation
     got: Relation
@@ -146,7 +147,7 @@ class Script:
 
 
 def some_script() -> Script:
-    """Any state."""
+    """Return an arbitrary replay state, made of uninterpreted functions."""
     return Script(
         Function("made", Message, Bool),
         Function("got", Copy, Bool),
@@ -156,12 +157,12 @@ def some_script() -> Script:
 
 
 def initial(s: Script) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has occurred."""
     return And(ForAll([m], Not(s.made(m))), ForAll([c], Not(s.got(c))), ForAll([p, m], Not(s.past(p, m))))
 
 
 def receive(s: Script, name: str, guard: z3.BoolRef) -> Action:
-    """The copy N is received."""
+    """Return the action that receives the copy N under `guard`."""
     news = lambda p, m: And(p == to(N), comes_with(N, m), Not(s.past(p, m)))  # noqa: E731
     after = Script(
         made=s.made,
@@ -173,18 +174,18 @@ def receive(s: Script, name: str, guard: z3.BoolRef) -> Action:
 
 
 def is_next(s: Script, X: z3.ExprRef) -> z3.BoolRef:
-    """X is an event of the union that is not made yet, while all that happened before it is."""
+    """Return the formula: X is an event of the union that has not occurred, although its whole past has."""
     return And(union(X), Not(s.made(X)), ForAll([m], Implies(hb(m, X), s.made(m))))
 
 
 def all_made(s: Script) -> z3.BoolRef:
-    """All events are made."""
+    """Return the formula: all events of the union have occurred."""
     return ForAll([m], Implies(union(m), s.made(m)))
 
 
 def actions(s: Script) -> tuple[Action, ...]:
-    """The process of the next event X receives what it had received before X, then makes X; in the end the receiver of
-    C receives what else its state has received."""
+    """Return the replay's actions. The process of the next event X receives the copies that preceded X, and then
+    performs X. At the end, the receiver of C receives the remaining copies of its state."""
     ready = And(is_next(s, X), ForAll([c], Implies(own_before(X, c), s.got(c))))
     made = Script(
         made=lambda m: Or(s.made(m), m == X),
@@ -200,7 +201,7 @@ def actions(s: Script) -> tuple[Action, ...]:
 
 
 def facts(s: Script) -> list[tuple[str, z3.BoolRef]]:
-    """What is true all along."""
+    """Return the invariant of the replay."""
     brought = s.brought(p, m)
     came = And(s.got(brought), to(brought) == p, comes_with(brought, m))
     return [
@@ -227,11 +228,11 @@ FEW = And(
     ForAll([c], Or(c == C, c == N)),
     ForAll([p], Or(p == to(C), p == to(N), p == sender(X), p == sender(of(N)))),
 )
-"""A few events and processes, and two copies."""
+"""Size limits for non-vacuity checks: a few events and processes, and two copies."""
 
 
 def script(steps: Steps) -> WitnessedInduction[Script]:
-    """The events of the union are made one after another."""
+    """Return the induction over the replay of the union's events."""
     return WitnessedInduction(
         "the union", S, given(steps), initial, facts, lambda s, _: actions(s), small=lambda s: FEW
     )

@@ -1,4 +1,7 @@
-"""With full pasts nothing is met in the closure of histories that no run brings (checker/histories/README.md)."""
+"""Exactness of the histories engine with full pasts: every compatible state and copy occur together in some run.
+
+`histories_exact` defines that run, a replay of their events. See also checker/histories/README.md.
+"""
 
 from __future__ import annotations
 
@@ -31,8 +34,8 @@ from .steps import ALL_STEPS, Steps
 
 
 def met(steps: Steps) -> Iterable[Condition]:
-    """Each step can be taken and makes the event that it should, one is left until all are made, and in the end the
-    state and the copy are together."""
+    """Yield the conditions that each replay step is possible and gives its event the right past, that a next event
+    exists until all have occurred, and that the state and the copy finally coexist."""
     known = script(steps).hypotheses
     receipt, event, last = (action.guard for action in actions(S))
 

@@ -1,4 +1,7 @@
-"""What holds of everything in the closure of histories holds in every run (checker/histories/README.md)."""
+"""Soundness of the histories engine: a property that holds throughout its closure holds in every run.
+
+`histories` defines the closure and the symbols. See also checker/histories/README.md.
+"""
 
 from __future__ import annotations
 
@@ -55,12 +58,12 @@ bad_event = Function("bad_event", *STATE, Message, Answer, Bool)
 bad_pair = Function("bad_pair", *STATE, *COPY, Bool)
 bad_receipt = Function("bad_receipt", *STATE, *COPY, Answer, Bool)
 bad_answer = Function("bad_answer", *STATE, *COPY, Message, Answer, Bool)
-"""Any properties: of process states, of each kind of step, and of a state and a copy that meet, which the model may
-hold back."""
+"""Arbitrary violation predicates: on process states, on each kind of step, and on a state together with a copy that the
+model may hold back."""
 
 
 def covered(steps: Steps) -> Iterable[Condition]:
-    """What is together is compatible, and what is bad in a run is bad in the closure."""
+    """Yield the conditions that a run's states and copies are compatible, and its violations are in the closure."""
     known = covering(steps).hypotheses
     for name, formula in compatible(X.known(to(C)), X.received(to(C)), C, X.known_before(of(C))):
         yield Condition(f"what is together is compatible, {name}", (*known, in_transit(X, C)), formula)

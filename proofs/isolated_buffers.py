@@ -1,8 +1,8 @@
-"""Isolated buffers without eviction obey the rules of `permission.py`, for any number of processes.
+"""Proof that the isolated-buffers algorithm without eviction obeys the two rules of `permission`, and so causal order.
 
-The algorithm has the form of models/README.md; its channels provide the FIFO order. Processes that are not `honest`
-may acknowledge any message sent to them at any time, and any process may withhold signals. Forged permits and flags
-are not modelled.
+The number of processes is arbitrary, and channels are FIFO. A process that is not `honest` may acknowledge any message
+sent to it at any time, and any process may withhold control messages. Forged permits and flags are not modelled. Labels
+such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ LABELS = ("i2", "i5", "i8")
 
 @dataclass(frozen=True)
 class Isolated(HeldBack):
-    """ld(p, s), lp(p, s), dv(m, s), needs(m): as in the pseudo-code. acked(m): m has left U. granted(m): its permit is
-    sent."""
+    """The state. ld(p, s), lp(p, s): the last message of s that p has delivered, and has a permit for. dv(m, s): ld at
+    the send of m. needs(m): m needs a permit. acked(m): m is acknowledged. granted(m): its permit is sent."""
 
     ld: Number
     lp: Number
@@ -49,13 +49,13 @@ S = Isolated(
 
 
 def initial(s: Isolated) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     no_signals = ForAll([m], Not(Or(s.acked(m), s.granted(m))))
     return And(permission.initial(s), no_signals, ForAll([p, q], And(s.ld(p, q) == 0, s.lp(p, q) == 0)))
 
 
 def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
-    """All that can happen to message M."""
+    """Return all actions on the message M."""
     i, j, t, true = sender(M), receiver(M), number(M), BoolVal(True)
     others_acked = ForAll([k], Implies(And(before(k, M), receiver(k) != j), s.acked(k)))
     is_head = ForAll([m], Implies(And(before(m, M), receiver(m) == j), s.transmitted(m)))
@@ -77,7 +77,7 @@ def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
 
 
 def invariant(s: Isolated) -> Named:
-    """What the vectors and the signals mean."""
+    """Return the inductive invariant about the vectors, acknowledgements and permits."""
     sent = s.pasts.sent
     return [
         *permission.basic_facts(s),

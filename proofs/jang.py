@@ -1,8 +1,10 @@
-"""Jang, Park, Cho, Yoon, IEEE FTDCS 1997, Section 4.2, as a transition system for any number of processes, with the
-readings of the model's defaults (J-1a, J-2a, J-3b, J-4a, J-5a, J-6a, J-7a, J-8a, J-9a, J-10a).
+"""The algorithm of Jang, Park, Cho and Yoon (IEEE FTDCS 1997, Section 4.2) as a Z3 transition system.
 
-Tuples are named by their message: (t, D) of CI[k] by the message t of k. Timestamps are the order of the messages of
-one sender, so S1, which counts them, has no formula. DLV[k] is a message of k, or nothing yet.
+It covers any number of processes, with the default readings (J-3b, and letter a of the others up to J-10). The control
+information CI has a tuple (t, D) per message, where D lists the destinations that the message must still reach.
+Timestamps are the order of a sender's messages, so S1, which counts them, needs no formula. DLV[k] is the last
+delivered message of k, if any. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`,
+`required`).
 """
 
 from __future__ import annotations
@@ -44,14 +46,14 @@ LABELS = (
 
 left = Const("left", Process)
 later, newer, other, named = Consts("later newer other named", Message)
-"""What the steps quantify over: names of their own, since a step is part of the formulas of others."""
+"""The steps' bound variables. They have separate names because steps are nested in other formulas."""
 
 
 @dataclass(frozen=True)
 class Jang:
-    """pasts: what happened. tuple(p, m): CI of p has a tuple of m, and D(p, m, d): d is in it. CI_m(x, m), D_m(x, m,
-    d): the same of the copies of x, which all carry the same. DC(x, e, m): m is in the DC that the copy of x to e
-    carries. DLV(p, k): the last message of k that p has delivered, if heard(p, k)."""
+    """The state. tuple(p, m): CI of p has a tuple for m. D(p, m, d): the tuple lists d. CI_m(x, m), D_m(x, m, d): the
+    same for the CI carried by all copies of x. DC(x, e, m): the copy of x to e waits for m. DLV(p, k): the last message
+    of k delivered at p, if heard(p, k)."""
 
     pasts: Pasts
     tuple: Relation
@@ -64,7 +66,7 @@ class Jang:
 
 
 def some_state() -> Jang:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return Jang(
         some_pasts(),
         Function("tuple", Process, Message, Bool),
@@ -78,19 +80,19 @@ def some_state() -> Jang:
 
 
 def initial(s: Jang) -> z3.BoolRef:
-    """Nothing has happened, every CI is empty, and every DLV is zero."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(s.pasts.initially(), ForAll([p, m], Not(s.tuple(p, m))), ForAll([p, q], Not(s.heard(p, q))))
 
 
 def pruned(tuples: Relation, D: Relation) -> Relation:
-    """S3 and R9: empty tuples go but for the latest of their sender. Both relations are of one CI."""
+    """Return the tuples of one CI without the empty ones, except each sender's latest (S3 and R9)."""
     return lambda m: And(
         tuples(m), Or(Exists([left], D(m, left)), Not(Exists([later], And(tuples(later), before(m, later)))))
     )
 
 
 def send(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """SEND: i sends M to its destinations."""
+    """Return the action SEND: i sends M to its destinations."""
 
     def CI(m: z3.ExprRef) -> z3.BoolRef:
         return s.tuple(i, m)
@@ -122,23 +124,23 @@ def send(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
 
 
 def has_reached(s: Jang, i: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-    """The timestamp of m is at most DLV of its sender at i."""
+    """Return the formula: the timestamp of m is at most DLV of its sender at i."""
     last = s.DLV(i, sender(m))
     return And(s.heard(i, sender(m)), Or(m == last, before(m, last)))
 
 
 def ready(s: Jang, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """R1: DLV has reached all messages in the DC of the copy."""
+    """Return the delivery condition R1: DLV has reached every message in the copy's DC."""
     return ForAll([named], Implies(s.DC(M, i, named), has_reached(s, i, named)))
 
 
 def in_transit(s: Jang, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to i is in transit."""
+    """Return the formula: the copy of M to i is sent and not yet delivered."""
     return And(s.pasts.sent(M), dest(M, i), Not(s.pasts.delivered(i, M, i)))
 
 
 def united(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> tuple[Relation, Relation]:
-    """The tuples of CI after R7, and their D."""
+    """Return the tuples of CI and their sets D after steps R4 to R7."""
 
     def CI(m: z3.ExprRef) -> z3.BoolRef:
         return s.tuple(i, m)
@@ -169,7 +171,7 @@ def united(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> t
 
 
 def receive(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """RECEIVE: i receives and delivers M."""
+    """Return the action RECEIVE: i receives and delivers M."""
     union, D_union = united(s, i, M, steps)
 
     def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
@@ -191,7 +193,7 @@ def receive(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
 
 
 def exactness(s: Jang) -> list[tuple[str, z3.BoolRef]]:
-    """What CI, CI_m, DC and DLV are, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that CI, CI_m, DC and DLV hold exactly the required information."""
     newest, newest_x = s.pasts.newest(p, sender(m)), newest_before(x, sender(m))
     sent_to = And(s.pasts.sent(x), dest(x, e))
     last = s.DLV(p, q)
@@ -221,8 +223,8 @@ def exactness(s: Jang) -> list[tuple[str, z3.BoolRef]]:
 
 
 def empty_tuples(s: Jang) -> list[tuple[str, z3.BoolRef]]:
-    """Which tuples may be empty. S5 comes after S3: it leaves, of the sender's own messages, an empty one behind, and
-    that is the one before the latest."""
+    """Return the conjuncts about which tuples may be empty. S5 follows the pruning in S3, so the sender's own
+    second-latest message may keep an empty tuple."""
     empty = lambda p, m: And(s.tuple(p, m), Not(Exists([d], s.D(p, m, d))))  # noqa: E731
     return [
         ("an empty tuple of CI is the latest of its sender, or the process's own",
@@ -237,5 +239,5 @@ def empty_tuples(s: Jang) -> list[tuple[str, z3.BoolRef]]:
 
 
 def invariant(s: Jang) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of Jang."""
+    """Return the inductive invariant: causal pasts, `exactness` and `empty_tuples`."""
     return [*s.pasts.facts(), *exactness(s), *empty_tuples(s)]

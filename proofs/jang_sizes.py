@@ -1,8 +1,7 @@
-"""Jang, Section 6.1 and J-14: how many tuples a component of CI may have, R6 without multicast, and the same facts as
-KS.
+"""Size bounds for the control information CI of Jang et al. (Section 6.1), the role of R6, and equivalence with KS.
 
-A set has at most as many elements as another if each has a place of its own there. `place(p, m)` is such a place of a
-tuple: a destination that its D still has, or, if D is empty, any destination of the message.
+The bounds use an injection from a sender's tuples to processes: `place(p, m)` is a destination still in the tuple's D,
+or any destination of m if D is empty. `jang` defines the transition system; KS is Kshemkalyani-Singhal.
 """
 
 from __future__ import annotations
@@ -32,13 +31,13 @@ place_m = Function("place_m", Message, Message, Process)
 
 
 def full(p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-    """The tuple of m in CI of p is the latest of its sender, or its D is not empty."""
+    """Return the formula: the tuple of m in CI of p is its sender's latest, or its D is not empty."""
     return Or(Exists([left], S.D(p, m, left)), Not(Exists([k], And(S.tuple(p, k), before(m, k)))))
 
 
 def sizes(steps: Steps) -> Iterable[Condition]:
-    """Two tuples of one sender have different places, and the sender itself is nobody's place: at most n - 1 tuples.
-    What is left out is the one empty tuple that S5 may leave in the sender's own CI."""
+    """Yield the conditions for at most n - 1 tuples per sender: their places differ, and none is the sender. The one
+    empty tuple that S5 may leave in the sender's own CI is counted separately."""
     places = ForAll([m], Implies(S.tuple(p, m), has_place(lambda d: S.D(p, m, d), place(p, m), m)))
     two = And(S.tuple(p, m), S.tuple(p, n), sender(m) == sender(n))
     unlike = And(two, m != n, full(p, m), full(p, n))
@@ -57,7 +56,7 @@ def sizes(steps: Steps) -> Iterable[Condition]:
 
 
 def too_many() -> Sequence[Condition]:
-    """1 sends to 3, to 2, and to 2 again: of three processes, the first has three tuples of its own."""
+    """Refute the printed bound: of three processes, 1 sends to 3, 2 and 2, and has three tuples of its own."""
     world = world_of(a=(1, {3}), b=(1, {2}), c=(1, {2}))
     run = started(world, jang.some_state(), jang.initial)
     for name in world.sends:
@@ -67,8 +66,8 @@ def too_many() -> Sequence[Condition]:
 
 
 def r6_with_unicasts() -> Sequence[Condition]:
-    """1 sends to 3, which delivers it and sends to 1. At 1, CI says that the first must reach 3, and CI_m that it need
-    not: R6 strikes it."""
+    """Refute that R6 matters only for multicast. Process 1 sends to 3, which delivers and replies. At 1, CI says that
+    the first message must reach 3 and CI_m does not, so R6 removes it."""
     world = world_of(a=(1, {3}), b=(3, {1}))
     P, named = world.process, world.message
     run = started(world, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), named("a")))
@@ -81,8 +80,8 @@ def r6_with_unicasts() -> Sequence[Condition]:
 
 
 def same_facts(steps: Steps) -> Iterable[Condition]:
-    """Both transition systems over the same pasts. Each action of the joint system is one of each, possible when both
-    are; the invariant of each speaks of its own relations and of the pasts, so both are kept."""
+    """Yield the conditions that Jang and KS hold the same facts over the same pasts. A joint action is one action of
+    each system. Each invariant concerns only its own relations and the pasts, so both are preserved."""
     assert KS.pasts == S.pasts
     known = (*KNOWN, *KS_KNOWN)
     copy = jang.in_transit(S, j, M)
@@ -97,7 +96,7 @@ def same_facts(steps: Steps) -> Iterable[Condition]:
 
 
 def both_possible() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """The joint invariant, with a copy in transit."""
+    """Yield the non-vacuity check that both invariants can hold with a ready copy in transit."""
     yield "J-14: both at once", (*KNOWN, *KS_KNOWN, jang.in_transit(S, j, M), jang.ready(S, j, M), *few(2))
 
 

@@ -1,8 +1,8 @@
-"""Jang, Theorems 1 and 2, "minimal amount of control information", and what CI, DLV, S2, R4 to R6 and R8 are said to
-do.
+"""Proofs for Jang et al.: Theorems 1 and 2, minimality of the control information, and the remarks on single steps.
 
-All of it follows from one invariant: CI names of every known message just the destinations for which the Propagation
-Constraints of Kshemkalyani and Singhal require it; a copy carries those of its own destination in DC, the rest in CI_m.
+All follow from one invariant of the system in `jang`: for every known message, CI lists exactly the destinations that
+the Propagation Constraints of Kshemkalyani and Singhal require. A copy carries those about its own destination in DC
+and the rest in CI_m. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ S = jang.some_state()
 
 
 def lemmas(s: jang.Jang, action: Action) -> Sequence[tuple[str, z3.BoolRef]]:
-    """What R1 says of a copy that passes it."""
+    """Return the lemmas that a copy passes R1 only after its causal predecessors are delivered."""
     if action.name != "RECEIVE":
         return ()
     return (
@@ -58,7 +58,7 @@ NO_SELF = "no process sends to itself"
 
 
 def safety(steps: Steps) -> Iterable[Condition]:
-    """Causal order is a conjunct of the invariant; here it is in the words of the definition."""
+    """Yield Theorem 1: the invariant's causal order, as the paper defines it, and at-most-once delivery."""
     m1, m2 = Consts("m1 m2", Message)
     delivered = S.pasts.delivered
     hypotheses = (*KNOWN, delivered(j, m2, j), hb(m1, m2), dest(m1, j))
@@ -68,15 +68,15 @@ def safety(steps: Steps) -> Iterable[Condition]:
 
 
 def deliverable(steps: Steps) -> Iterable[Condition]:
-    """A copy of which all messages that must precede it are delivered passes R1; and no send waits."""
+    """Yield Theorem 2: a copy passes R1 once its predecessors are delivered, and no send waits."""
     yield Condition("J-T2: what is due is ready", (*KNOWN, is_due(S.pasts, j, M)), jang.receive(S, j, M, steps).guard)
     sends = (S.pasts.may_send(j, M), Not(dest(M, j)))
     yield Condition("J-T2: no send waits", sends, jang.send(S, j, M, steps).guard)
 
 
 def exact(steps: Steps) -> Iterable[Condition]:
-    """Stored and carried facts are those of the Propagation Constraints, in both directions; those of a copy are in
-    CI_m or in DC, never in both."""
+    """Yield the conditions that the stored and carried facts are exactly those of the Propagation Constraints, and that
+    no fact of a copy is in both CI_m and DC."""
     stored = And(S.tuple(p, m), S.D(p, m, d))
     yield Condition("J-R3: CI", KNOWN, ForAll([p, m, d], stored == S.pasts.required(p, m, d)))
     in_CI_m, in_DC = And(S.CI_m(x, m), S.D_m(x, m, d)), And(S.DC(x, j, m), d == j)
@@ -87,13 +87,13 @@ def exact(steps: Steps) -> Iterable[Condition]:
 
 
 def reached(steps: Steps) -> Iterable[Condition]:
-    """DLV_i[j] has reached m, a message of j to i."""
+    """Yield the condition that a message to i is delivered once DLV at i has reached it."""
     hypotheses = (*KNOWN, jang.has_reached(S, i, m), dest(m, i))
     yield Condition("J-I1: DLV", hypotheses, S.pasts.delivered(i, m, i))
 
 
 def constrained(steps: Steps) -> Iterable[Condition]:
-    """A tuple of m with k in D at i: m stays in the past of i, so it is in that of every later message of i."""
+    """Yield the conditions that, if i's tuple of m lists k, then k delivers m before i's later messages."""
     k = Const("k", Process)
     known = And(S.pasts.past(i, m), dest(m, k))
     yield Condition("J-I2: what CI names is known", (*KNOWN, S.tuple(i, m), S.D(i, m, k)), known)
@@ -110,7 +110,7 @@ def constrained(steps: Steps) -> Iterable[Condition]:
 
 
 def latest_kept(steps: Steps) -> Iterable[Condition]:
-    """Of every sender of a known message the latest known one has a tuple; so in what a copy carries."""
+    """Yield the conditions that the latest known message of each sender has a tuple, in CI and in CI_m."""
     latest = ForAll([n], Implies(And(S.pasts.past(p, n), sender(n) == sender(m)), Or(n == m, before(n, m))))
     yield Condition("J-I3: CI", (*KNOWN, S.pasts.past(p, m), latest), S.tuple(p, m))
     latest = ForAll([n], Implies(And(hb(n, x), sender(n) == sender(m)), Or(n == m, before(n, m))))
@@ -118,7 +118,7 @@ def latest_kept(steps: Steps) -> Iterable[Condition]:
 
 
 def one_tuple(steps: Steps) -> Iterable[Condition]:
-    """No two tuples of one sender name the same destination: in CI, in CI_m, and between R7 and R8."""
+    """Yield the conditions that no two tuples of a sender share a destination: in CI, CI_m, and before R8."""
     ordered = chosen(MESSAGES, *(name for name, _ in MESSAGES))
     order = "a sender's messages happen in their order"
     used = chosen(jang.invariant(S), "CI is exact", "a later send to the same destination covers", order)
@@ -143,7 +143,7 @@ def one_tuple(steps: Steps) -> Iterable[Condition]:
 
 
 def removed(steps: Steps) -> Iterable[Condition]:
-    """What becomes redundant by an event, by type, and the steps that remove it."""
+    """Yield the conditions that the steps remove each of the paper's types of redundant information."""
     send, receipt = INDUCTION.actions(S, steps)
     replaced = And(S.tuple(i, m), S.D(i, m, d), dest(M, d))
     yield Condition(
@@ -162,7 +162,7 @@ def removed(steps: Steps) -> Iterable[Condition]:
 
 claim = Paper("Jang, Park, Cho, Yoon 1997", (INDUCTION,), (RELIABLE, NO_SELF)).claim
 NEEDED = tuple(label for label in jang.LABELS if label != "R8")
-"""R8 is needed for nothing: it never removes anything."""
+"""All steps except R8, which never removes anything."""
 
 CLAIMS = (
     claim(

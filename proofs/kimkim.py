@@ -1,8 +1,9 @@
-"""Kim-Kim, ICOIN 1996, in the form of models/README.md, as a transition system for any number of processes, with the
-readings of the model's defaults (KK-1a).
+"""The algorithm of Kim and Kim (ICOIN 1996) as a Z3 transition system for any number of processes, with reading KK-1a.
 
-DP is a relation: the messages that its pairs name. d2 is the delivery itself, with "d2 count"; the own copy is no step
-of its own. `top` is a ghost: for a message of the past, one of DP that is the same or follows it.
+DP is the set of direct predecessors of a process's next message. The ghost `top` maps each message of the past to a
+message of DP that equals or follows it. Step d2 is the delivery with its count, and the sender's own copy takes no
+separate step. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols
+(`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -21,13 +22,13 @@ LABELS = ("s1 attach", "s2", "s2 DP", "d1 sender", "d1 others", "d2 count", "d3 
 
 
 top_before = Function("top_before", Message, Message, Message)
-"""top_before(x, m): what `top` is at the sender of x just before it sends x."""
+"""top_before(x, m): the value of `top` at the sender of x just before it sends x."""
 
 
 @dataclass(frozen=True)
 class KimKim:
-    """pasts, senders and top(p, m): what happened. V(p, a) and DP(p, m): those of p. DPM(x, m): what the copies of x
-    carry."""
+    """The state: the ghosts `pasts`, `senders` and `top`; the vector clock V(p, a) and direct predecessors DP(p, m) of
+    p; and the direct predecessors DPM(x, m) that x carries."""
 
     pasts: Pasts
     senders: Senders
@@ -38,7 +39,7 @@ class KimKim:
 
 
 def some_state() -> KimKim:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return KimKim(
         some_pasts(),
         some_senders(),
@@ -50,13 +51,13 @@ def some_state() -> KimKim:
 
 
 def initial(s: KimKim) -> z3.BoolRef:
-    """Nothing has happened, all counters are 0, and there are no predecessors."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     nothing = And(ForAll([p, a], s.V(p, a) == 0), ForAll([p, m], Not(s.DP(p, m))))
     return And(s.pasts.initially(), s.senders.initially(), nothing)
 
 
 def snd(s: KimKim, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M to all others; s1 gives M its number."""
+    """Return the action in which i broadcasts M. Step s1 gives M its number."""
     counted = lambda p, a: If(And(p == i, a == i), s.V(i, i) + 1, s.V(p, a))  # noqa: E731
     only_M = lambda p, m: If(p == i, m == M, s.DP(p, m))  # noqa: E731
     after = replace(
@@ -74,12 +75,12 @@ def snd(s: KimKim, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Ac
 
 
 def in_transit(s: KimKim, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
+    """Return the formula: the copy of M to j is sent and not yet delivered."""
     return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
 
 
 def ready(s: KimKim, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> z3.BoolRef:
-    """d1: M is the next of its sender, and its direct predecessors are counted."""
+    """Return d1: M is its sender's next message, and j has counted its direct predecessors."""
     return And(
         steps("d1 sender", s.V(j, sender(M)) == number(M) - 1, BoolVal(True)),
         steps("d1 others", ForAll([m], Implies(s.DPM(M, m), s.V(j, sender(m)) >= number(m))), BoolVal(True)),
@@ -87,7 +88,7 @@ def ready(s: KimKim, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
 
 
 def rcv(s: KimKim, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """j receives and delivers M."""
+    """Return the action in which j receives and delivers M."""
 
     def DP(m: z3.ExprRef) -> z3.BoolRef:
         left = steps("d3 remove", And(s.DP(j, m), Not(s.DPM(M, m))), s.DP(j, m))
@@ -105,7 +106,7 @@ def rcv(s: KimKim, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Ac
 
 
 def facts(s: KimKim) -> list[tuple[str, z3.BoolRef]]:
-    """V is the past, and DP its leaves, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that V counts the causal past and DP holds its maximal messages."""
     sent, past, delivered, count = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.senders.count
     top, top_x = s.top(p, m), top_before(x, m)
     return [
@@ -131,5 +132,5 @@ def facts(s: KimKim) -> list[tuple[str, z3.BoolRef]]:
 
 
 def invariant(s: KimKim) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, as far as it is needed here, and the facts of Kim-Kim."""
+    """Return the inductive invariant: the conjuncts about causal pasts and those of `facts`."""
     return [*s.pasts.basic_facts(), *facts(s)]

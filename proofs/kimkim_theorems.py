@@ -1,4 +1,8 @@
-"""Kim-Kim: safety and deliverability, and that DP has just the direct predecessors of the next message."""
+"""Theorems about the algorithm of Kim and Kim (see `kimkim`): it is safe and live, and its set DP is exact.
+
+DP holds the direct predecessors of the next message. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in
+that state.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +47,7 @@ ASSUMED = (
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     past = S.pasts.past
     yield delivered_in_order("Kim-Kim: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
@@ -68,7 +72,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
 
 
 def redundant(steps: Steps) -> Iterable[Condition]:
-    """A copy whose direct predecessors are counted is the next of its sender."""
+    """Yield the conditions that a copy whose direct predecessors are counted is its sender's next message."""
     direct = ForAll([m], Implies(S.DPM(M, m), S.V(j, sender(m)) >= number(m)))
     here = (*KNOWN, kimkim.in_transit(S, j, M), direct)
     above = kimkim.top_before(M, M1)
@@ -81,7 +85,7 @@ def redundant(steps: Steps) -> Iterable[Condition]:
 
 
 def leaves(steps: Steps) -> Iterable[Condition]:
-    """DP is exact."""
+    """Yield the condition that DP holds exactly the maximal messages of the causal past."""
     last = And(S.pasts.past(p, m), ForAll([n], Not(And(S.pasts.past(p, n), hb(m, n)))))
     yield Condition("Kim-Kim: DP", KNOWN, S.DP(p, m) == last)
 

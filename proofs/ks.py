@@ -1,10 +1,12 @@
-"""Kshemkalyani-Singhal, Distributed Computing 11(2), 1998, Section 4.3, as a transition system for any number of
-processes, with the readings of the model's defaults (KS-2b, KS-6a, KS-10a, KS-16a, KS-32a, KS-34a).
+"""The Kshemkalyani-Singhal (KS) algorithm (Distributed Computing 11(2), 1998, Section 4.3) as a Z3 transition system.
 
-The clock of the sender is the order of its messages, and SR[k] at j the newest message of k delivered at j: what RCV(1)
-tests of them is that the messages it names are delivered. Entries are named by their message. The initial entries
-(s, 0, {}) are left out: they are empty and older than every message, and no test below distinguishes an absent entry
-from them.
+It covers any number of processes, with the default readings KS-2b, KS-6a, KS-10a, KS-16a, KS-32a and KS-34a. A
+process's LOG and a copy's O_M have entries, each with the destinations D that a message must still reach. Step labels
+are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `required`).
+
+Clocks are the order of a sender's messages, so the test of SR in RCV(1) becomes a test that the listed messages are
+delivered. The initial entries (s, 0, {}) are omitted: they are empty and older than every message, so no test
+distinguishes them from absent entries.
 """
 
 from __future__ import annotations
@@ -49,8 +51,8 @@ pn_, tn_ = z3.Consts("pn_ tn_", Message)
 
 @dataclass(frozen=True)
 class KS:
-    """pasts: what happened. entry(p, m): m has an entry in LOG of p, and D(p, m, d): d is in it. O(x, e, m), OD(x, e,
-    m, d): the same of the copy of x to e."""
+    """The state. entry(p, m): LOG of p has an entry for m. D(p, m, d): the entry lists d. O(x, e, m), OD(x, e, m, d):
+    the same for O_M of the copy of x to e."""
 
     pasts: Pasts
     entry: Relation
@@ -60,7 +62,7 @@ class KS:
 
 
 def some_state() -> KS:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return KS(
         some_pasts(),
         Function("entry", Process, Message, Bool),
@@ -71,17 +73,17 @@ def some_state() -> KS:
 
 
 def initial(s: KS) -> z3.BoolRef:
-    """Nothing has happened, and the logs are empty."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(s.pasts.initially(), ForAll([p, m], Not(s.entry(p, m))))
 
 
 def purged(entry: Relation, D: Relation) -> Relation:
-    """PURGE: empty entries go but for the newest of their sender. Both relations are of one log."""
+    """Return the entries of one log after PURGE, which drops empty entries except each sender's newest."""
     return lambda m: And(entry(m), Or(Exists([pd_], D(m, pd_)), Not(Exists([pn_], And(entry(pn_), before(m, pn_))))))
 
 
 def snd(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """SND: j sends M to its destinations."""
+    """Return the action SND: j sends M to its destinations."""
 
     def carried_D(e: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
         left = steps("SND(2) delete", And(s.D(j, m, d), Not(dest(M, d))), s.D(j, m, d))
@@ -110,17 +112,17 @@ def snd(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
 
 
 def ready(s: KS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """RCV(1): all messages of which the copy says that they must reach j are delivered there."""
+    """Return the delivery condition RCV(1): j has delivered every message that the copy lists for j."""
     return ForAll([m], Implies(And(s.O(M, j, m), s.OD(M, j, m, j)), s.pasts.delivered(j, m, j)))
 
 
 def in_transit(s: KS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
+    """Return the formula: the copy of M to j is sent and not yet delivered."""
     return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
 
 
 def rcv(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """RCV: j receives and delivers M."""
+    """Return the action RCV: j receives and delivers M."""
 
     def O(m: z3.ExprRef) -> z3.BoolRef:
         return steps("RCV(3) insert", Or(m == M, s.O(M, j, m)), s.O(M, j, m))
@@ -162,7 +164,7 @@ def rcv(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
 
 
 def facts(s: KS) -> list[tuple[str, z3.BoolRef]]:
-    """What LOG and O_M are, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that LOG and O_M hold exactly the required facts."""
     newest, newest_x = s.pasts.newest(p, sender(m)), newest_before(x, sender(m))
     return [
         ("LOG has entries of known messages", ForAll([p, m], Implies(s.entry(p, m), s.pasts.past(p, m)))),
@@ -189,5 +191,5 @@ def facts(s: KS) -> list[tuple[str, z3.BoolRef]]:
 
 
 def invariant(s: KS) -> list[tuple[str, z3.BoolRef]]:
-    """The theory of pasts, and the facts of KS."""
+    """Return the inductive invariant: the conjuncts about causal pasts and those of `facts`."""
     return [*s.pasts.facts(), *facts(s)]

@@ -1,7 +1,7 @@
-"""KS where every message goes to all (Section 7.1; KS-24a), as a transition system for any number of processes: LOG and
-O_M keep one clock for each sender. It keeps causal order, and is BSS with other names.
+"""Proof that Kshemkalyani-Singhal (KS) for broadcasts is safe, live and equivalent to Birman-Schiper-Stephenson (BSS).
 
-The labels are those of the steps of Section 4.3 that are left.
+In this special case (Section 7.1; reading KS-24a) LOG and O_M hold one clock per sender. The number of processes is
+arbitrary. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `required`).
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ LABELS = ("SND(2)", "SND(4)", "RCV(1)", "RCV(2)", "RCV(3)", "RCV(4)")
 
 @dataclass(frozen=True)
 class KSBroadcast:
-    """pasts and senders: what happened. LOG(p, a), SR(p, a): the clocks at p. O(x, a): what the copies of x carry."""
+    """The state: ghost `pasts` and `senders`, the clocks LOG(p, a) and SR(p, a) of p, and O(x, a) on x."""
 
     pasts: Pasts
     senders: Senders
@@ -40,7 +40,7 @@ class KSBroadcast:
 
 
 def some_state() -> KSBroadcast:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return KSBroadcast(
         some_pasts(),
         some_senders(),
@@ -51,13 +51,13 @@ def some_state() -> KSBroadcast:
 
 
 def initial(s: KSBroadcast) -> z3.BoolRef:
-    """Nothing has happened, and all clocks are 0."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     clocks = ForAll([p, a], And(s.LOG(p, a) == 0, s.SR(p, a) == 0))
     return And(s.pasts.initially(), s.senders.initially(), clocks)
 
 
 def snd(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """SND: j sends M to all others, with LOG; its clock is then the latest of its own."""
+    """Return the action SND: j broadcasts M with its LOG, and then advances its own clock in LOG."""
     LOG = lambda p, a: If(And(p == j, a == j), number(M), s.LOG(p, a))  # noqa: E731
     after = replace(
         s,
@@ -70,12 +70,12 @@ def snd(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
 
 
 def ready(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """RCV(1): the broadcasts of others that the copy names are delivered."""
+    """Return the delivery condition RCV(1): j has delivered the broadcasts of others that the copy counts."""
     return ForAll([a], Implies(a != j, s.O(M, a) <= s.SR(j, a)))
 
 
 def rcv(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """RCV: j receives and delivers M."""
+    """Return the action RCV: j receives and delivers M."""
     SR = lambda p, a: If(And(p == j, a == sender(M)), number(M), s.SR(p, a))  # noqa: E731
 
     def O(a: z3.ExprRef) -> z3.ArithRef:
@@ -92,7 +92,7 @@ def rcv(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
 
 
 def facts(s: KSBroadcast) -> list[tuple[str, z3.BoolRef]]:
-    """What the clocks are, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that relate the clocks to the causal pasts."""
     sent, past, delivered, count = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.senders.count
     return [
         *s.senders.facts(sent),
@@ -123,7 +123,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the paper, and that RCV(1) holds when all that must precede a copy is delivered."""
+    """Yield the conditions for causal order, and that RCV(1) holds once a copy's predecessors are delivered."""
     delivered = S.pasts.delivered
     yield delivered_in_order("KS, broadcast: M is delivered before M'", INDUCTION)
     due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
@@ -144,7 +144,7 @@ THEIRS = chosen(
 
 
 def same_as_bss(steps: Steps) -> Iterable[Condition]:
-    """In the same run, O_M is the vector time of the send without the send itself, and LOG that of the process."""
+    """Yield the conditions that LOG is the vector clock of BSS, and O_M its timestamp without the send itself."""
     vector = If(a == sender(M), BSS.T(M, a) - 1, BSS.T(M, a))
     pairs = [("O_M", S.O(M, a), "T", vector), ("LOG", S.LOG(p, a), "V", BSS.V(p, a))]
     for left, ours, right, theirs in [*pairs, *((r, t, l, o) for l, o, r, t in pairs)]:

@@ -1,10 +1,9 @@
-"""KS, proof of Theorem 8, as a family of runs of any protocol: many facts are required at once, and any of them.
+"""The runs in the proof of Theorem 8 of Kshemkalyani and Singhal, the quadratic lower bound, for any protocol.
 
-Every process p that takes part sends one message, `first(p)`, to x and to any others, before it delivers anything. When
-all are sent, x delivers them, and no one else does. Then x sends `link` to y alone, and y may deliver it if no first
-message goes to y. What y sends after that to d ends a chain of three messages: first(m) to x, link to y, that to d.
-
-`takes_part` and the destinations are left open, so that what is proved is proved of every choice of them.
+Every participant p first sends one message, `first(p)`, to x and any others. When all are sent, x alone delivers them
+and sends `link` to y, which delivers it if no first message goes to y. A later message from y to d then ends a chain of
+three: first(m) to x, link to y, and y to d. The participants and destinations are unconstrained, so the proofs cover
+every choice, and any set of facts "first(m) must reach d" can be required at once.
 """
 
 from __future__ import annotations
@@ -37,7 +36,7 @@ from .safety import with_pasts
 from .steps import ALL_STEPS, Action, Steps
 
 X, Y = Consts("X Y", Process)
-"""The collector, and the process that it tells."""
+"""X collects the first messages and then sends `link` to Y."""
 i, q = Consts("i q", Process)
 link = Const("link", Message)
 first = Function("first", Process, Message)
@@ -47,7 +46,7 @@ S = Protocol(some_pasts())
 
 
 def is_first(m: z3.ExprRef) -> z3.BoolRef:
-    """m is the first message of a process that takes part."""
+    """Return the formula: m is the first message of a participant."""
     return And(m == first(sender(m)), takes_part(sender(m)))
 
 
@@ -57,32 +56,32 @@ NAMED = (
     ("link is a message of x", sender(link) == X),
     ("it is not its first", Implies(takes_part(X), link != first(X))),
 )  # fmt: skip
-"""Who is who, and who sends what."""
+"""Axioms about the named processes and the senders of the messages."""
 ADDRESSED = (
     ("no first message goes to its sender", ForAll([p], Implies(takes_part(p), Not(dest(first(p), p))))),
     ("those of others go to x", ForAll([p], Implies(And(takes_part(p), p != X), dest(first(p), X)))),
     ("link goes to y alone", ForAll([d], dest(link, d) == (d == Y))),
 )  # fmt: skip
-"""What goes to whom."""
+"""Axioms about the destinations of the messages."""
 
 
 def collected(s: Protocol) -> z3.BoolRef:
-    """x has delivered all first messages but its own."""
+    """Return the formula: x has delivered all first messages except its own."""
     return ForAll([q], Implies(And(takes_part(q), q != X), s.pasts.delivered(X, first(q), X)))
 
 
 def all_sent(s: Protocol) -> z3.BoolRef:
-    """All first messages are sent."""
+    """Return the formula: all first messages are sent."""
     return ForAll([q], Implies(takes_part(q), s.pasts.sent(first(q))))
 
 
 def none_to_y() -> z3.BoolRef:
-    """y has to wait for nothing."""
+    """Return the formula: no first message goes to y, so y waits for nothing."""
     return ForAll([q], Implies(takes_part(q), Not(dest(first(q), Y))))
 
 
 def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
-    """The steps of the script; i is any process."""
+    """Return the actions of these runs, for an arbitrary process i."""
     one = first(i)
     sends = And(takes_part(i), s.pasts.may_send(i, one))
     collects = And(takes_part(i), all_sent(s), Not(s.pasts.sent(link)), undelivered(s.pasts, X, one))
@@ -97,7 +96,7 @@ def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
 
 
 def script(s: Protocol) -> list[tuple[str, z3.BoolRef]]:
-    """What the processes know as far as the script has gone."""
+    """Return the invariant conjuncts that describe each process's knowledge in these runs."""
     sent, past, delivered, covered = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.pasts.covered
     return [
         ("the script's messages are sent", ForAll([m], Implies(sent(m), Or(is_first(m), m == link)))),

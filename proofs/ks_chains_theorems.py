@@ -1,4 +1,8 @@
-"""KS, Theorem 8 and Corollary 2: what a message and a log must tell of the runs of `ks_chains`, and how much it is."""
+"""Theorem 8 and Corollary 2 of Kshemkalyani-Singhal (KS): messages and logs need a quadratic number of bits.
+
+The proof uses the runs of `ks_chains`: different sets of facts "first(m) must reach d" force different control
+information on the message `link` from x to y. The module also bounds how many facts can be required at once.
+"""
 
 from __future__ import annotations
 
@@ -21,18 +25,18 @@ from .safety import RELIABLE
 from .steps import Steps
 
 M, g = Consts("M g", Message)
-"""What y sends after the link, and any message."""
+"""M is the message that y sends after the link; g is any message."""
 TOLD = (*KNOWN, S.pasts.delivered(Y, link, Y))
-"""y has delivered the link."""
+"""Hypotheses: the invariant holds, and y has delivered the link."""
 
 
 def true_of(x: z3.ExprRef) -> z3.BoolRef:
-    """What copies of x carry is true: they name messages of their past that go to their destination."""
+    """Return the formula: a copy of x lists only messages of its past that go to its destination."""
     return ForAll([e, m], Implies(carries(x, e, m), And(hb(m, x), dest(m, e))))
 
 
 def between(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-    """A chain of three, from m to x, to y, to d, has four different processes."""
+    """Return the formula: m, x, y and d are four different processes, as a chain of three needs."""
     return And(m != X, m != Y, d != X, d != Y, m != d)
 
 
@@ -43,11 +47,11 @@ CHOSEN = (
     ForAll([m, d], dest(m, d) == Or(goes, And(m == link, d == Y))),
     *(formula for _, formula in NAMED),
 )
-"""All but x and y take part, and any facts are chosen: fact(m, d), first(m) goes to d."""
+"""Hypotheses: all except x and y participate, and first(m) goes to d if the arbitrary fact(m, d) holds."""
 
 
 def runs(steps: Steps) -> Iterable[Condition]:
-    """Every choice of facts is a run of the script, and any protocol whose copies carry the truth takes its steps."""
+    """Yield the conditions that every set of facts has a run, which any truthful protocol can take."""
     for name, formula in (*ADDRESSED, ("nothing goes to y", none_to_y())):
         yield Condition(f"T8: whatever facts are chosen, {name}", CHOSEN, formula)
     holds = ForAll([p, d], Implies(between(p, d), dest(first(p), d) == fact(p, d)))
@@ -58,7 +62,7 @@ def runs(steps: Steps) -> Iterable[Condition]:
 
 
 def waits_for(steps: Steps) -> Iterable[Condition]:
-    """y must know of all first messages, and its copy to d names those that go to d and no others (with Theorem 2)."""
+    """Yield the conditions that y's copy to d must list exactly the first messages to d (by Theorem 2)."""
     must = And(is_first(m), dest(m, d), d != X)
     yield Condition("T8: what y must know", TOLD, ForAll([m, d], S.pasts.required(Y, m, d) == must))
     ends = (*TOLD, S.pasts.may_send(Y, M), dest(M, d), d != X, d != Y, constrained(M), true_of(M))
@@ -73,28 +77,28 @@ def waits_for(steps: Steps) -> Iterable[Condition]:
 Run, Memory = z3.DeclareSort("Run"), z3.DeclareSort("Memory")
 r, r1, r2 = Consts("r r1 r2", Run)
 facts_of = Function("facts_of", Run, Process, Process, Bool)
-"""facts_of(r, m, d): in the run r of the script, first(m) goes to d."""
+"""facts_of(r, m, d): in run r, first(m) goes to d."""
 names = Function("names", Memory, Process, Process, Bool)
-"""names(k, d, m): the copy of y to d names first(m), if k is what y knows; it is a function of that."""
+"""names(k, d, m): y's copy to d lists first(m) when y's memory is k."""
 link_of, log_of, log_of_x = (Function(name, Run, Memory) for name in ("link_of", "log_of", "log_of_x"))
 told_by, learnt = Function("told_by", Memory, Memory), Function("learnt", Memory, Memory)
-"""What x tells in the link, and what y, which has received nothing else, knows after it."""
+"""told_by maps x's memory to the link's contents; learnt maps these to y's memory after its only receipt."""
 DETERMINED = (
     ForAll([r, p, d], Implies(between(p, d), names(log_of(r), d, p) == facts_of(r, p, d))),
     ForAll([r], And(log_of(r) == learnt(link_of(r)), link_of(r) == told_by(log_of_x(r)))),
 )  # fmt: skip
-"""The copy to d names what `waits_for` says, in every run."""
+"""Hypotheses: the protocol is deterministic, and in every run y's copy is as in `copy_names_facts`."""
 DIFFER = (between(p, d), facts_of(r1, p, d), Not(facts_of(r2, p, d)))
 
 
 def told_apart(name: str, by: Sequence[tuple[str, z3.FuncDeclRef]]) -> Iterable[Condition]:
-    """Runs with different facts differ in each of these."""
+    """Yield the conditions that runs with different facts differ in each of the functions in `by`."""
     for what, of in by:
         yield Condition(f"{name}: different facts, different {what}", (*DETERMINED, *DIFFER), of(r1) != of(r2))
 
 
 def lost(steps: Steps) -> Iterable[Condition]:
-    """In KS, a fact that is not on the link is not in LOG of y after it, nor on any copy that y sends next."""
+    """Yield the conditions that, in KS, a fact missing from the link is on neither y's LOG nor its next copies."""
     s, j, x = ks.some_state(), Const("j", Process), Const("x", Message)
 
     def has(s: ks.KS, p: z3.ExprRef) -> z3.BoolRef:
@@ -108,7 +112,7 @@ def lost(steps: Steps) -> Iterable[Condition]:
 
 
 def messages(steps: Steps) -> Iterable[Condition]:
-    """Theorem 8: the link has different control information for each set of pairs. Channels may be FIFO."""
+    """Yield Theorem 8: each set of facts needs different contents of the link, even on FIFO channels."""
     yield from runs(steps)
     yield from necessary(steps)
     yield from waits_for(steps)
@@ -120,13 +124,13 @@ def messages(steps: Steps) -> Iterable[Condition]:
 
 
 def logs(steps: Steps) -> Iterable[Condition]:
-    """Corollary 2."""
+    """Yield Corollary 2: the same bound holds for the logs of x and y."""
     yield from messages(steps)
     yield from told_apart("C2", (("logs of y", log_of), ("logs of x", log_of_x)))
 
 
 def told() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """The end of such a chain, and two runs with different facts."""
+    """Yield the non-vacuity checks: a chain can end, and two runs can have different facts."""
     chain = (is_first(m), between(sender(m), d), dest(m, d), S.pasts.may_send(Y, M), dest(M, d))
     small = (few(4)[0], few(3)[1])
     yield "T8: y is told of a fact", (*TOLD, *chain, constrained(M), true_of(M), *small)
@@ -151,8 +155,8 @@ OWN = InductionByLemmas(
 
 
 def largest(steps: Steps) -> Iterable[Condition]:
-    """Facts required of a process at once are of different pairs: none of a process and itself, and none about the
-    process but of its own messages. Each other pair has one when x sends the link, if all take part and send to all."""
+    """Yield the bound on facts required at once: one per (sender, destination) pair of different processes, and about
+    the holder only for its own messages. The link attains it if all processes participate and broadcast."""
     required = ks_constraints.S.pasts.required
     known = (*OWN.hypotheses, required(p, m, d))
     yield Condition("KS-22: about the process, only facts of its own messages", known, Or(d != p, sender(m) == p))
@@ -165,7 +169,7 @@ def largest(steps: Steps) -> Iterable[Condition]:
 
 
 def all_at_once() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """KS takes the steps of the script: three processes, all of which send to both others; 1 collects and sends on."""
+    """Yield a run of KS that attains the bound: three processes broadcast, and 1 collects and sends on."""
     everyone = (1, 2, 3)
     w = world_of(f1=(1, {2, 3}), f2=(2, {1, 3}), f3=(3, {1, 2}), link=(1, {2}))
     steps = [*(snd(w, a, f"f{a}") for a in everyone), rcv(w, 1, "f2"), rcv(w, 1, "f3"), snd(w, 1, "link")]

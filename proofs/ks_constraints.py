@@ -1,7 +1,9 @@
-"""KS, Theorems 1 and 2: the Propagation Constraints and the Delivery Condition, of any protocol.
+"""Theorems 1 and 2 of Kshemkalyani-Singhal (KS): two rules are sufficient and necessary for causal order.
 
-Of a protocol only this is used: `carries(x, e, m)`, the copy of x to e carries the fact that m must reach e. What
-copies carry besides, what processes store and how they find out is left open.
+The Propagation Constraints say which facts "m must still reach e" a copy has to carry, and the Delivery Condition makes
+it wait for those messages. A protocol is modelled only by `carries(x, e, m)`: the copy of x to e carries that fact. All
+other control information and state is left open. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
+state.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ carries = Function("carries", Message, Process, Message, Bool)
 
 @dataclass(frozen=True)
 class Protocol:
-    """What happened; what copies carry is a matter of the protocol, and never changes once they are sent."""
+    """The state of an arbitrary protocol: only the causal pasts, since sent copies never change."""
 
     pasts: Pasts
 
@@ -39,17 +41,17 @@ S = Protocol(some_pasts())
 
 
 def ready(s: Protocol, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The Delivery Condition: all messages are delivered of which the copy says that they must reach j."""
+    """Return the Delivery Condition: j has delivered every message that the copy lists for j."""
     return ForAll([m], Implies(carries(M, j, m), s.pasts.delivered(j, m, j)))
 
 
 def constrained(x: z3.ExprRef) -> z3.BoolRef:
-    """The sufficient part of the Propagation Constraints: the copy of x to e carries what is required of it."""
+    """Return the formula: each copy of x carries all required facts about its own destination."""
     return ForAll([e, m], Implies(And(dest(x, e), required_before(x, m, e)), carries(x, e, m)))
 
 
 def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
-    """Any send whose copies carry what is required, and any delivery that the condition allows."""
+    """Return the actions: any send that carries the required facts, and any delivery that is ready."""
     told = steps("Propagation Constraints", constrained(M), BoolVal(True))
     waits = steps("Delivery Condition", ready(s, j, M), BoolVal(True))
     send = Action("a send", And(s.pasts.may_send(i, M), told), Protocol(s.pasts.after_send(i, M)))
@@ -58,7 +60,7 @@ def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
 
 
 def come_first(s: Protocol, action: Action) -> Named:
-    """What the Delivery Condition says of a copy that passes it."""
+    """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     return predecessors_delivered(s.pasts, j) if action.name == "a delivery" else ()
 
 
@@ -79,7 +81,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def sufficient(steps: Steps) -> Iterable[Condition]:
-    """Causal order is a conjunct of the invariant; here it is in the words of the definition."""
+    """Yield Theorem 1 (sufficiency): the invariant's causal order, as the paper defines it."""
     hypotheses = (*KNOWN, S.pasts.delivered(d, M, d), hb(M1, M), dest(M1, d))
     yield Condition(
         "T1: M' is delivered at d, M goes to d and was sent before M'", hypotheses, S.pasts.delivered(d, M1, d)
@@ -87,22 +89,22 @@ def sufficient(steps: Steps) -> Iterable[Condition]:
 
 
 MISSING = And(S.pasts.required(j, M1, d), Not(S.pasts.delivered(d, M1, d)))
-"""The fact that M1 must reach d is required at j, and M1 is not delivered at d (nobody has to be quick)."""
+"""The fact that M1 must reach d is required at j, and d has not delivered M1 (delays are unbounded)."""
 OTHERS = ForAll([m], Implies(And(S.pasts.past(j, m), dest(m, d), m != M1), S.pasts.delivered(d, m, d)))
-"""All else that j knows to be sent to d is delivered there."""
+"""Process d has delivered all other messages to d that j knows of."""
 PAST = (
     *(formula for _, formula in (*MESSAGES, *S.pasts.facts())),
     S.pasts.causal_order(),
     S.pasts.may_send(j, M),
 )
-"""A run in causal order so far, in which j sends M."""
+"""Hypotheses: the run has kept causal order so far, and j now sends M."""
 NOT_THIS = And(dest(M, d), ForAll([m], Implies(carries(M, d, m), And(hb(m, M), dest(m, d), m != M1))))
-"""M goes to d, and its copy carries whatever is true, but not the fact about M1."""
+"""M goes to d, and its copy carries any true facts except the one about M1."""
 AFTER = Protocol(S.pasts.after_send(j, M))
 
 
 def necessary(steps: Steps) -> Iterable[Condition]:
-    """The continuation: d delivers all that j knows to be sent to d but M1, then j sends M to d, then d delivers M."""
+    """Yield Theorem 2 (necessity): d delivers all that j knows of except M1, and then j's next message M."""
     before = (*PAST[:-1], MISSING)
     other = And(S.pasts.past(j, m), dest(m, d), m != M1)
     yield Condition("T2: none of the others needs M1 first", (*before, other), Not(hb(M1, m)))
@@ -125,7 +127,7 @@ def necessary(steps: Steps) -> Iterable[Condition]:
 
 
 def possible() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """Such a run exists, and so does one in which the copy carries the fact."""
+    """Yield the non-vacuity checks: the fact can be missing from the copy, or carried and ignored."""
     yield "T2: the fact can be missing", (*PAST, MISSING, OTHERS, NOT_THIS, d != j, *few())
     yield "T2: it can be ignored", (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j, *few())
 

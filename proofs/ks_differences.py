@@ -1,9 +1,8 @@
-"""KS without duplicate information on FIFO channels (Kshemkalyani, Singhal 1998, Section 3.5; KS-8b), for any number of
-processes: a copy carries the entries of O_M that have changed since the last copy to the same process, and says which
-are gone; the receiver, in the order of arrival, makes O_M of them again.
+"""Proof that Kshemkalyani-Singhal (KS) may send only differences on FIFO channels (Section 3.5; reading KS-8b).
 
-O_M may be anything: that of KS is `O` and `OD` of ks.py. What the receiver makes of a copy is O_M, so KS is KS with
-it, and what it proves of KS holds.
+A copy carries the entries of its control information O_M that changed since the last copy to the same process, and
+lists the removed ones. The receiver reconstructs O_M in order of arrival. The proof holds for any O_M and any number of
+processes, so all theorems about `ks` carry over.
 """
 
 from __future__ import annotations
@@ -29,16 +28,16 @@ LABELS = ("changed", "new", "removed", "told", "heard", "FIFO")
 
 O = Function("O", Message, Process, Message, Bool)
 OD = Function("OD", Message, Process, Message, Process, Bool)
-"""O(x, e, m), OD(x, e, m, d): m has an entry in the O_M of the copy of x to e, with d in its D-field."""
+"""O(x, e, m): O_M of the copy of x to e has an entry for m. OD(x, e, m, d): that entry lists d."""
 sd_ = Const("sd_", Process)
 Fields = Callable[..., z3.BoolRef]
 
 
 @dataclass(frozen=True)
 class Differences:
-    """sent, channels: what happened. told(p, e, m), told_D(p, e, m, d): the O_M of the last copy of p to e. last(e, p):
-    the copies of p that have arrived at e; heard(e, p, m), heard_D(e, p, m, d): the O_M of the last of them. new(x, e,
-    m): the copy of x to e carries the entry of m; removed(x, e, m): it says that m has none."""
+    """The state. told(p, e, m), told_D(p, e, m, d): O_M of the last copy from p to e. last(e, p): the number of copies
+    from p that have arrived at e. heard(e, p, m), heard_D(e, p, m, d): O_M of the last of them. new(x, e, m): the copy
+    of x to e carries the entry of m. removed(x, e, m): it says that this entry is removed."""
 
     sent: Relation
     channels: Channels
@@ -52,7 +51,7 @@ class Differences:
 
 
 def some_state() -> Differences:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     entries = lambda name: Function(name, Process, Process, Message, Bool)  # noqa: E731
     fields = lambda name: Function(name, Process, Process, Message, Process, Bool)  # noqa: E731
     return Differences(
@@ -69,19 +68,19 @@ def some_state() -> Differences:
 
 
 def initial(s: Differences) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     nothing = ForAll([p, e, m], Not(Or(s.told(p, e, m), s.heard(p, e, m))))
     counts = And(s.channels.initially(), ForAll([p, e], s.last(p, e) == 0))
     return And(ForAll([m], Not(s.sent(m))), nothing, counts)
 
 
 def same(D: Fields, E: Fields) -> z3.BoolRef:
-    """Two D-fields are the same."""
+    """Return the formula: two sets of destinations are equal."""
     return ForAll([sd_], D(sd_) == E(sd_))
 
 
 def send(s: Differences, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M: to each destination, the entries that are not there already, and those that are gone."""
+    """Return the action in which i sends M, with the changed and removed entries for each destination."""
 
     def new(e: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
         unchanged = same(lambda d: s.told_D(i, e, m, d), lambda d: OD(M, e, m, d))
@@ -108,17 +107,17 @@ def send(s: Differences, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS)
 
 
 def rebuilt(s: Differences, j: z3.ExprRef, M: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-    """m has an entry in what j makes of the copy of M."""
+    """Return the formula: the O_M that j reconstructs from the copy of M has an entry for m."""
     return Or(s.new(M, j, m), And(s.heard(j, sender(M), m), Not(s.removed(M, j, m))))
 
 
 def rebuilt_D(s: Differences, j: z3.ExprRef, M: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-    """d is in the D-field of that entry."""
+    """Return the formula: the reconstructed entry of m lists d."""
     return If(s.new(M, j, m), OD(M, j, m, d), s.heard_D(j, sender(M), m, d))
 
 
 def arrive(s: Differences, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """The copy of M arrives at j, as the next of its channel."""
+    """Return the action in which the copy of M arrives at j, in FIFO order."""
     here = lambda e, p: And(e == j, p == sender(M))  # noqa: E731
     heard = lambda e, p, m: If(here(e, p), rebuilt(s, j, M, m), s.heard(e, p, m))  # noqa: E731
     heard_D = lambda e, p, m, d: If(here(e, p), rebuilt_D(s, j, M, m, d), s.heard_D(e, p, m, d))  # noqa: E731
@@ -134,14 +133,14 @@ def arrive(s: Differences, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEP
 
 
 def is_O(number: z3.ArithRef, entry: Fields, D: Fields, x: z3.ExprRef, e: z3.ExprRef) -> z3.BoolRef:
-    """What is kept is the O_M of the copy of x to e, which is that of its channel with the number; if that is 0, it is
-    nothing."""
+    """Return the formula: `entry` and `D` equal O_M of the copy of x to e, which has index `number` in its channel. If
+    `number` is 0, there are no entries."""
     there = And(entry(m) == O(x, e, m), Implies(O(x, e, m), D(m, d) == OD(x, e, m, d)))
     return ForAll([m, d], If(number == 0, Not(entry(m)), there))
 
 
 def facts(s: Differences) -> list[tuple[str, z3.BoolRef]]:
-    """What is told and heard is the O_M of the last copy sent and arrived; inductive."""
+    """Return the invariant: `told` and `heard` are O_M of the last copy sent and of the last one arrived."""
     told, heard = s.channels.nth(p, e, s.channels.count(p, e)), s.channels.nth(p, e, s.last(e, p))
     first, previous = index(x, e) == 1, s.channels.nth(sender(x), e, index(x, e) - 1)
     had, has = And(Not(first), O(previous, e, m)), O(x, e, m)
@@ -169,7 +168,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def complete(steps: Steps) -> Iterable[Condition]:
-    """What the receiver makes of a copy is its O_M."""
+    """Yield the conditions that the receiver reconstructs exactly the copy's O_M."""
     here = (*KNOWN, arrive(S, j, M, steps).guard)
     yield Condition("KS-8b: the entries are those of O_M", here, rebuilt(S, j, M, m) == O(M, j, m))
     there = (*here, O(M, j, m))

@@ -1,5 +1,7 @@
-"""KS-8a violates causal order: a copy leaves out entries as they were last sent to the same process, and the receiver
-takes what arrives for O_M. An entry that is left out looks like one that is done with.
+"""Counterexample to reading KS-8a of Kshemkalyani-Singhal: omitting unchanged entries violates causal order.
+
+Under KS-8a a copy omits the entries that the last copy to the same process carried, and the receiver treats the rest as
+the whole control information O_M. An omitted entry then looks like one that is no longer needed.
 """
 
 from __future__ import annotations
@@ -20,7 +22,7 @@ from .steps import Action
 
 
 def next_to(world: World, j: int, M: str, e: int, last: str) -> Step[ks.KS]:
-    """SND of M at j, where `last` is the last message before from j to e: its copy is not said again."""
+    """Return the step in which j sends M, omitting for e the entries that its message `last` carried."""
     this, before, to = world.message(M), world.message(last), world.process(e)
 
     def step(s: ks.KS) -> Action:
@@ -39,8 +41,8 @@ def next_to(world: World, j: int, M: str, e: int, last: str) -> Step[ks.KS]:
 
 
 def left_out() -> Sequence[Condition]:
-    """2 sends a to 1, then b and c to 3. The copy of b says that a must reach 1, and that of c not again; 3 takes it
-    that a is done with, and sends f to 1."""
+    """Refute causal order. Process 2 sends a to 1, then b and c to 3. Only b says that a must reach 1, so after c,
+    process 3 drops that fact, and its message f to 1 overtakes a."""
     w = world_of(a=(2, {1}), b=(2, {3}), c=(2, {3}), f=(3, {1}))
     steps = [snd(w, 2, "a"), snd(w, 2, "b"), next_to(w, 2, "c", 3, "b"), rcv(w, 3, "b"), rcv(w, 3, "c")]
     run = run_of(w, [*steps, snd(w, 3, "f"), rcv(w, 1, "f")])

@@ -1,4 +1,8 @@
-"""KS, Section 3.2 and Corollary 1: fixed points of the fact that m must reach d, and that the fact gets there."""
+"""Section 3.2 and Corollary 1 of Kshemkalyani-Singhal (KS): the fixed points of the fact "m must still reach d".
+
+The fact travels until a fixed point: the delivery of m at d (FP1), or a first later send to d (FP2). `S` is an
+arbitrary state of the system in `ks`.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +38,7 @@ OWN = InductionByLemmas(
 
 
 def fixed(steps: Steps) -> Iterable[Condition]:
-    """Corollary 1, and what FP2 means: no earlier send to d after m, and no delivery, in the past of the send."""
+    """Yield Corollary 1: the fact is in LOG before an FP2, and that send carries it to d."""
     snd, _ = INDUCTION.actions(S, steps)
     fp2 = And(
         S.pasts.past(j, m), dest(m, d), dest(M, d), Not(S.pasts.covered(j, m, d)), Not(S.pasts.delivered(j, m, d))
@@ -44,12 +48,12 @@ def fixed(steps: Steps) -> Iterable[Condition]:
 
 
 def is_fp2(x: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-    """x is a fixed point FP2 of the fact that m must reach d."""
+    """Return the formula: x is a fixed point FP2 of the fact that m must reach d."""
     return And(S.pasts.sent(x), required_before(x, m, d), dest(x, d))
 
 
 def fixed_points(steps: Steps) -> Iterable[Condition]:
-    """Two FP2, FP1 before FP2, FP2 before FP1; sends to d between m and FP1."""
+    """Yield the conditions that fixed points are concurrent, and no send to d lies between m and FP1."""
     two = (*KNOWN, is_fp2(x, m, d), is_fp2(y, m, d))
     yield Condition("FP: two FP2 are concurrent", two, Not(hb(x, y)))
     yield Condition("FP: no FP1 is before an FP2", (*KNOWN, is_fp2(x, m, d)), Not(delivered_before(x, m, d)))

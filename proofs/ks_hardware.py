@@ -1,5 +1,8 @@
-"""KS on hardware multicast (Section 4.5, first note; KS-9a): all destinations get the same packet with LOG as it is,
-and each does for itself, at the start of RCV(3), what SND(2) does for it otherwise.
+"""Proof that Kshemkalyani-Singhal (KS) works with hardware multicast (Section 4.5, first note; reading KS-9a).
+
+All destinations get the same packet with the sender's whole LOG. At the start of RCV(3), each reduces it as SND(2)
+otherwise would. `ks` defines the original steps. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
+state.
 """
 
 from __future__ import annotations
@@ -24,7 +27,7 @@ S = ks.some_state()
 
 
 def snd(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """SND(1) and SND(3) to SND(5) as ever; SND(2) sends LOG."""
+    """Return the action SND, in which SND(2) attaches the whole LOG."""
     action = ks.snd(s, j, M, steps)
     sent = replace(
         action.after,
@@ -35,7 +38,7 @@ def snd(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
 
 
 def reduced(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> ks.KS:
-    """The state with the copy of M to j as SND(2) would have made it."""
+    """Return the state in which the copy of M to j is reduced as SND(2) would have done."""
 
     def OD(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
         left = steps("SND(2) delete", And(s.OD(M, j, m, d), Not(dest(M, d))), s.OD(M, j, m, d))
@@ -52,14 +55,14 @@ def reduced(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> ks.KS:
 
 
 def rcv(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """RCV(1) on the packet as it came; RCV(2) to RCV(5) on the reduced one. The packet, which nobody uses again,
-    stays."""
+    """Return the action RCV: RCV(1) tests the packet as it arrived, and RCV(2) to RCV(5) use the reduced one. The state
+    keeps the original packet, which no later step reads."""
     after = replace(ks.rcv(reduced(s, j, M, steps), j, M, steps).after, O=s.O, OD=s.OD)
     return Action("RCV", And(ks.in_transit(s, j, M), steps("RCV(1)", ks.ready(s, j, M), BoolVal(True))), after)
 
 
 def facts(s: ks.KS) -> list[tuple[str, z3.BoolRef]]:
-    """The facts of KS, but that a packet has all that was required at its sender."""
+    """Return the conjuncts of KS, except that a packet carries all facts required at its sender."""
     exact = ForAll(
         [x, e, m, d],
         Implies(And(s.pasts.sent(x), dest(x, e)), And(s.O(x, e, m), s.OD(x, e, m, d)) == required_before(x, m, d)),
@@ -68,7 +71,7 @@ def facts(s: ks.KS) -> list[tuple[str, z3.BoolRef]]:
 
 
 def come_first(s: ks.KS, action: Action) -> Sequence[tuple[str, z3.BoolRef]]:
-    """What RCV(1) says of a packet that passes it."""
+    """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     if action.name != "RCV":
         return ()
     must, latest = And(hb(m, M), dest(m, j)), latest_before(M, m, j)
@@ -94,8 +97,8 @@ KNOWN = INDUCTION.hypotheses
 
 
 def same_behaviour(steps: Steps) -> Iterable[Condition]:
-    """LOG is what it is without hardware multicast, the same copies are receivable, and only what a packet says of its
-    own Dests is more."""
+    """Yield the conditions that LOG and the receivable copies are as in plain KS, and that a packet carries extra facts
+    only about its own destinations."""
     stored = And(S.entry(p, m), S.D(p, m, d))
     yield Condition("V1: LOG", KNOWN, ForAll([p, m, d], stored == S.pasts.required(p, m, d)))
     sent = (*KNOWN, S.pasts.sent(x), dest(x, j))

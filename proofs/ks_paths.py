@@ -1,9 +1,8 @@
-"""KS, Lemmas 3, 5 and 6, Theorems 3 and 6, and what Section 4.2 says of absent
-entries: statements about paths of the computation graph.
+"""Lemmas 3, 5 and 6, Theorems 3 and 6, and Section 4.2 of Kshemkalyani-Singhal (KS): how facts travel along paths.
 
-A path is a sequence of edges, so what is said of paths is proved of the edges into and out of one event: the local edge
-before and after it, labelled with LOG, and the message edge, labelled with O_M (and, on arrival, the message's own
-entry).
+A fact says "m must still reach d". A path is a sequence of edges of the computation graph, so each statement is proved
+for the edges into and out of one event. Local edges are labelled with LOG. Message edges are labelled with O_M and, on
+arrival, the message's own entry. `S` is an arbitrary state of the system in `ks`.
 """
 
 from __future__ import annotations
@@ -43,18 +42,18 @@ INVARIANT = tuple((f"KS: {name}", formula) for name, formula in ks.invariant(S))
 
 
 def stored(s: ks.KS, p: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-    """The fact that m must reach d is in LOG of p: on the local edge."""
+    """Return the formula: LOG of p, the label of the local edge, says that m must reach d."""
     return And(s.entry(p, m), s.D(p, m, d))
 
 
 def carried(s: ks.KS, x: z3.ExprRef, e: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-    """It is in O_M of the copy of x to e."""
+    """Return the formula: O_M of the copy of x to e says that m must reach d."""
     return And(s.O(x, e, m), s.OD(x, e, m, d))
 
 
 @dataclass(frozen=True)
 class Covers:
-    """The first send to d after m that p knows, if it knows one: a fixed point FP2, or one after the delivery of m."""
+    """A KS state with the ghost first(p, m, d): the first send to d after m that p knows of, if any."""
 
     state: ks.KS
     first: z3.FuncDeclRef
@@ -65,7 +64,7 @@ COVERS = Covers(S, Function("first", Process, Message, Process, Message))
 
 
 def covers(s: Covers) -> list[tuple[str, z3.BoolRef]]:
-    """What `first` is; it exists because pasts are finite, and each event computes it."""
+    """Return the invariant about `first`, which exists because pasts are finite; each event updates it."""
     c, b = s.first(p, m, d), first_before(x, m, d)
     is_first = And(hb(m, c), dest(c, d), Not(covered_before(c, m, d)))
     was_first = And(hb(b, x), hb(m, b), dest(b, d), Not(covered_before(b, m, d)))
@@ -84,7 +83,7 @@ def covers(s: Covers) -> list[tuple[str, z3.BoolRef]]:
 
 
 def covering(s: Covers, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
-    """The actions of KS, and what they make of `first`."""
+    """Return the actions of KS, extended to update `first`."""
     snd, rcv = INDUCTION.actions(s.state, steps)
     covered = s.state.pasts.covered
     same = ForAll([m, d], first_before(M, m, d) == s.first(j, m, d))
@@ -108,7 +107,7 @@ FIRST = Induction(
 
 
 def grows(steps: Steps) -> Iterable[Condition]:
-    """TS: whatever entry an edge into an event has, those out of it have it, or a newer one of the same sender."""
+    """Yield Lemma 3: outgoing edges have each incoming entry, or a newer one of the same sender."""
 
     def newer(entry: Callable[[z3.ExprRef], z3.BoolRef]) -> z3.BoolRef:
         return Exists([n], And(entry(n), Or(n == m, before(m, n))))
@@ -124,7 +123,7 @@ def grows(steps: Steps) -> Iterable[Condition]:
 
 
 def shrinks(steps: Steps) -> Iterable[Condition]:
-    """A path from Send(m) comes into the event by an edge whose past has m; what leaves the event was on that edge."""
+    """Yield Lemma 5: a fact about m on an outgoing edge was on every incoming edge whose past has m."""
     snd, rcv = INDUCTION.actions(S, steps)
     known = (*KNOWN, snd.guard, S.pasts.past(j, m))
     yield Condition("L5: LOG to LOG, SND", (*known, stored(snd.after, j, m, d)), stored(S, j, m, d))
@@ -136,7 +135,7 @@ def shrinks(steps: Steps) -> Iterable[Condition]:
 
 
 def first_drop(steps: Steps) -> Iterable[Condition]:
-    """The edges into the event have the fact wherever they can, one out of it has not: then LOG had it."""
+    """Yield Lemma 6: if the incoming edges have the fact and an outgoing one drops it, LOG had it."""
     snd, rcv = INDUCTION.actions(S, steps)
     local = Implies(S.pasts.past(j, m), stored(S, j, m, d))
     dropped = Or(Not(stored(snd.after, j, m, d)), And(dest(M, e), Not(carried(snd.after, M, e, m, d))))
@@ -148,14 +147,14 @@ def first_drop(steps: Steps) -> Iterable[Condition]:
 
 
 def reaches(s: ks.KS, p: z3.ExprRef) -> z3.BoolRef:
-    """The delivery of m at d is in the past of p, or a send to d after m that carried the fact to d."""
+    """Return the formula: p's past has the delivery of m at d, or a later send that carried the fact to d."""
     carrier = And(s.pasts.past(p, y), hb(m, y), dest(y, d), carried(s, y, d, m, d))
     return Or(s.pasts.delivered(p, m, d), Exists([y], carrier))
 
 
 def sufficient(steps: Steps) -> Iterable[Condition]:
-    """Theorem 3, after each event: the first send that covers m at d is the one that carried the fact, unless the
-    delivery was known to it."""
+    """Yield Theorem 3 after each event: the first send to d after m carried the fact, unless its sender knew of the
+    delivery."""
     snd, rcv = covering(COVERS, steps)
     given = (*KNOWN, *(formula for _, formula in covers(COVERS)))
     for action in (snd, rcv):
@@ -190,7 +189,7 @@ def sufficient(steps: Steps) -> Iterable[Condition]:
 
 
 def necessary(steps: Steps) -> Iterable[Condition]:
-    """Theorem 6: no edge out of an event has a fact whose fixed point is in the past of the event, or is the event."""
+    """Yield Theorem 6: no outgoing edge has a fact whose fixed point is at or before the event."""
     snd, rcv = INDUCTION.actions(S, steps)
     ended = Or(S.pasts.delivered(j, m, d), S.pasts.covered(j, m, d))
     known = (*KNOWN, snd.guard)
@@ -204,7 +203,7 @@ def necessary(steps: Steps) -> Iterable[Condition]:
 
 
 def implied(steps: Steps) -> Iterable[Condition]:
-    """n has an entry, m is older and has none: then nothing of m is required."""
+    """Yield the conditions that no fact about m is required if m has no entry and a newer message has one."""
     known = (*KNOWN, before(m, n), S.entry(p, n), Not(S.entry(p, m)))
     yield Condition("IMPL: LOG", known, And(S.pasts.past(p, m), Not(S.pasts.required(p, m, d))))
     known = (*KNOWN, S.pasts.sent(x), dest(x, e), before(m, n), S.O(x, e, n), Not(S.O(x, e, m)))

@@ -1,6 +1,7 @@
-"""KS as printed and in other readings, lookahead (Section 4.5), and the literal form of Section 4.2: refuted by runs.
+"""Refutations of Kshemkalyani-Singhal (KS) as printed, of other readings of its steps, and of lookahead (Section 4.5).
 
-Each run is that of the Python model; Z3 finds that it is possible and that what is claimed fails after it.
+Each refutation scripts a counterexample of the Python model. Z3 confirms that the run is possible in the system of `ks`
+and that the claim fails after it.
 """
 
 from __future__ import annotations
@@ -21,43 +22,43 @@ from .pasts import before, d, dest, m, n, p
 from .steps import ALL_STEPS, Action, Steps
 
 PRINTED = Steps(frozenset({"RCV(4) first test"}))
-"""RCV(4) with the printed guard, which asks of an entry of LOG that it be not in LOG: the first test marks nothing."""
+"""RCV(4) as printed. Its first test requires an entry of LOG to be absent from LOG, so it never fires."""
 
 
 def run_of(world: World, steps: Sequence[Step[ks.KS]]) -> Run[ks.KS]:
-    """The run of these steps."""
+    """Return the run of KS that takes these steps."""
     return started(world, ks.some_state(), ks.initial).through(steps)
 
 
 def snd(world: World, j: int, M: str) -> Step[ks.KS]:
-    """SND at j."""
+    """Return the step in which j sends M."""
     return lambda s: ks.snd(s, world.process(j), world.message(M))
 
 
 def rcv(world: World, j: int, M: str, steps: Steps = ALL_STEPS) -> Step[ks.KS]:
-    """RCV at j."""
+    """Return the step in which j delivers M."""
     return lambda s: ks.rcv(s, world.process(j), world.message(M), steps)
 
 
 def nothing_redundant(s: ks.KS) -> z3.BoolRef:
-    """LOG has only what is required."""
+    """Return the formula: LOG holds only required facts."""
     return ForAll([p, m, d], Implies(stored(s, p, m, d), s.pasts.required(p, m, d)))
 
 
 def nothing_missing(s: ks.KS) -> z3.BoolRef:
-    """LOG has all that is required."""
+    """Return the formula: LOG holds all required facts."""
     return ForAll([p, m, d], Implies(s.pasts.required(p, m, d), stored(s, p, m, d)))
 
 
 def printed_guard() -> Sequence[Condition]:
-    """3 knows of a, and not of b, which covers it at 2; 1, which has sent both, learns of a once more."""
+    """Refute minimality as printed: 1 sends a, then b, which supersedes it, and relearns a from 3."""
     w = world_of(a=(1, {2, 3}), b=(1, {2, 3}), c=(3, {1}))
     run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), rcv(w, 3, "a"), snd(w, 3, "c"), rcv(w, 1, "c", PRINTED)])
     return [run.condition("KS-2a: LOG has nothing redundant", nothing_redundant(run.state))]
 
 
 def never_true(steps: Steps) -> Iterable[Condition]:
-    """The printed guard, of the entry of LOG that the loop is at."""
+    """Yield the condition that the printed guard is false for every entry of LOG."""
     s = ks.some_state()
     yield Condition(
         "KS-2a: the printed guard never holds", (s.entry(p, n),), Not(And(before(m, n), Not(s.entry(p, n))))
@@ -65,7 +66,7 @@ def never_true(steps: Steps) -> Iterable[Condition]:
 
 
 def shared_copy(s: ks.KS, w: World, j: int, M: str, lowest: int) -> Action:
-    """SND with one O_M for all destinations in ascending order: those after the lowest do not find themselves in it."""
+    """Return SND with one O_M reduced for each destination in turn: all but the lowest lose their facts."""
     action = ks.snd(s, w.process(j), w.message(M))
     after, this = action.after, w.message(M)
     first = w.process(lowest)
@@ -77,14 +78,14 @@ def shared_copy(s: ks.KS, w: World, j: int, M: str, lowest: int) -> Action:
 
 
 def one_copy_for_all() -> Sequence[Condition]:
-    """1 sends a to 3, then b to 2 and 3: the copy of b to 3 is made of that to 2, which does not name a."""
+    """Refute KS-6c: 1 sends a to 3, then b to 2 and 3. The copy of b to 3, made from that to 2, omits a."""
     w = world_of(a=(1, {3}), b=(1, {2, 3}))
     run = run_of(w, [snd(w, 1, "a"), lambda s: shared_copy(s, w, 1, "b", 2), rcv(w, 3, "b")])
     return [run.condition("KS-6c: causal order", run.state.pasts.causal_order())]
 
 
 def own_entry() -> Sequence[Condition]:
-    """With the entry of a in the O_M of a, its destination waits for a itself."""
+    """Refute KS-32b: if a message's O_M contains its own entry, the message waits for itself."""
     w = world_of(a=(1, {3}))
 
     def send(s: ks.KS) -> Action:
@@ -100,7 +101,7 @@ def own_entry() -> Sequence[Condition]:
 
 
 def literal() -> Sequence[Condition]:
-    """1 sends two messages to 3: the entry of the first is empty and goes."""
+    """Refute that older entries stay in LOG: 1 sends twice to 3, and the first entry is purged."""
     w = world_of(a=(1, {3}), b=(1, {3}))
     run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b")])
     older = ForAll([p, m, n], Implies(And(run.state.entry(p, n), before(m, n)), run.state.entry(p, m)))
@@ -113,11 +114,11 @@ AHEAD = {
     "c": frozenset[str](),
     "d": frozenset({"RCV(3) delete"}),
 }
-"""What the lookahead leaves out of RCV(3) to RCV(5), by the letters of KS-3."""
+"""The parts of RCV(3) to RCV(5) that lookahead skips, for each letter of reading KS-3."""
 
 
 def arrival(w: World, j: int, M: str, letter: str) -> Step[ks.KS]:
-    """M arrives at j and must wait: RCV(4) and RCV(5) run ahead, and nothing is delivered."""
+    """Return the step in which M arrives at j and must wait, but RCV(4) and RCV(5) already run."""
 
     def step(s: ks.KS) -> Action:
         process, message = w.process(j), w.message(M)
@@ -129,7 +130,7 @@ def arrival(w: World, j: int, M: str, letter: str) -> Step[ks.KS]:
 
 
 def lookahead() -> Sequence[Condition]:
-    """Every form of it loses facts that are required; with the received O_M as it is, causal order is lost by it."""
+    """Refute every form of lookahead: each loses required facts, and KS-3a also violates causal order."""
     w = world_of(a=(3, {1, 2}), b=(3, {1, 2}), c=(1, {2}))
     steps = [snd(w, 3, "a"), snd(w, 3, "b"), arrival(w, 1, "b", "a"), rcv(w, 1, "a"), snd(w, 1, "c"), rcv(w, 2, "c")]
     run = run_of(w, steps)

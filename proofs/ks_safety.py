@@ -1,8 +1,8 @@
-"""KS, Theorems 1, 4, 5 and 7, Lemmas 1, 2, 4 and 7: what LOG and O_M are, and that it suffices.
+"""The main proofs for Kshemkalyani-Singhal (KS): safety, liveness, optimality (Theorems 4, 5, 7) and Lemmas 1, 2, 4, 7.
 
-All of them follow from one invariant (`ks.facts`): of every message that p knows, LOG of p names just the destinations
-for which the Propagation Constraints require it, and so does the O_M of every copy; the newest message of every known
-sender has an entry, so that a message that is older and has none needs none.
+All follow from the invariant `ks.facts`. For every known message, LOG and each copy's O_M list exactly the destinations
+that the Propagation Constraints require. The newest message of every known sender has an entry, so an older message
+without one needs none. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ k = z3.Const("k", Process)
 
 
 def come_first(s: ks.KS, action: Action) -> Named:
-    """What RCV(1) says of a copy that passes it."""
+    """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     return predecessors_delivered(s.pasts, j) if action.name == "RCV" else ()
 
 
@@ -44,20 +44,20 @@ NO_SELF = "no process sends to itself (KS-7a)"
 
 
 def safety(steps: Steps) -> Iterable[Condition]:
-    """Causal order is a conjunct of the invariant; here it is in the words of the theorem."""
+    """Yield Theorem 4: the invariant's causal order, as the paper states it, and at-most-once delivery."""
     delivery = ks.rcv(S, j, M, steps)
     yield Condition("T4: a copy is delivered once", (delivery.guard,), undelivered(S.pasts, j, M))
     yield delivered_in_order("T4: M' is delivered at d, M goes to d and was sent before M'", INDUCTION)
 
 
 def deliverable(steps: Steps) -> Iterable[Condition]:
-    """A copy of which all messages that must precede it are delivered passes RCV(1); and no send waits."""
+    """Yield Theorem 5: a copy passes RCV(1) once its predecessors are delivered, and no send waits."""
     yield Condition("T5: what is due is ready", (*KNOWN, is_due(S.pasts, j, M)), ks.rcv(S, j, M, steps).guard)
     yield Condition("T5: no send waits", (S.pasts.may_send(j, M), Not(dest(M, j))), ks.snd(S, j, M, steps).guard)
 
 
 def exact(steps: Steps) -> Iterable[Condition]:
-    """Stored and carried facts are those of the Propagation Constraints, in both directions."""
+    """Yield Theorem 7: the stored and carried facts are exactly those of the Propagation Constraints."""
     stored = And(S.entry(p, m), S.D(p, m, d))
     yield Condition("T7: LOG", KNOWN, ForAll([p, m, d], stored == S.pasts.required(p, m, d)))
     carried = And(S.O(x, j, m), S.OD(x, j, m, d))
@@ -66,7 +66,7 @@ def exact(steps: Steps) -> Iterable[Condition]:
 
 
 def one_entry(steps: Steps) -> Iterable[Condition]:
-    """d is in the D-field of at most one entry of each sender."""
+    """Yield Lemma 1: at most one entry of each sender lists d."""
     two = And(sender(m) == sender(n), S.entry(p, m), S.D(p, m, d), S.entry(p, n), S.D(p, n, d))
     yield Condition("L1: LOG", (*KNOWN, two), m == n)
     two = And(sender(m) == sender(n), S.O(x, k, m), S.OD(x, k, m, d), S.O(x, k, n), S.OD(x, k, n, d))
@@ -74,7 +74,7 @@ def one_entry(steps: Steps) -> Iterable[Condition]:
 
 
 def newest_never_older(steps: Steps) -> Iterable[Condition]:
-    """TS(i, LOG_j): once LOG of p has an entry of a sender, it has one, and the newest never becomes older."""
+    """Yield Lemma 2: the timestamp TS of a sender's newest entry in LOG never decreases."""
     for action in INDUCTION.actions(S, steps):
         had = And(S.entry(p, m), action.guard)
         has = Exists([n], And(action.after.entry(p, n), Or(n == m, before(m, n))))
@@ -82,7 +82,7 @@ def newest_never_older(steps: Steps) -> Iterable[Condition]:
 
 
 def only_shrinks(steps: Steps) -> Iterable[Condition]:
-    """For a message that p knows, the stored destinations after a step are among those before it."""
+    """Yield Lemma 4: a step never adds a destination to the entry of a known message."""
     for action in INDUCTION.actions(S, steps):
         stored = And(action.after.entry(p, m), action.after.D(p, m, d))
         hypotheses = (*KNOWN, action.guard, S.pasts.past(p, m), stored)
@@ -90,7 +90,7 @@ def only_shrinks(steps: Steps) -> Iterable[Condition]:
 
 
 def empty_is_newest(steps: Steps) -> Iterable[Condition]:
-    """An empty entry is the newest of its sender, so at most one of them is empty."""
+    """Yield Lemma 7: an empty entry is its sender's newest, so each sender has at most one."""
     empty = And(S.entry(p, m), Not(Exists([d], S.D(p, m, d))), S.entry(p, n), sender(m) == sender(n))
     yield Condition("L7: LOG", (*KNOWN, empty), Or(n == m, before(n, m)))
     empty = And(S.O(x, k, m), Not(Exists([d], S.OD(x, k, m, d))), S.O(x, k, n), sender(m) == sender(n))
@@ -98,7 +98,7 @@ def empty_is_newest(steps: Steps) -> Iterable[Condition]:
 
 
 def sent_is_not_stored(steps: Steps) -> Iterable[Condition]:
-    """Section 3.5. One of the outgoing channels leads to d, and after that send LOG never again names d for m."""
+    """Yield Section 3.5: after sending the entry of m to d, the sender's LOG never lists d for m again."""
     told = And(S.pasts.sent(x), dest(x, d), S.O(x, d, m))
     yield Condition("3.5: LOG", (*KNOWN, told), Not(And(S.entry(sender(x), m), S.D(sender(x), m, d))))
 

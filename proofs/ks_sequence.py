@@ -1,5 +1,7 @@
-"""KS on channels that are not FIFO, with a number on each copy (Kshemkalyani, Singhal 1998, Section 7.1, last case;
-KS-31b, KS-31c), for any number of processes: what the numbers do, and that KS does not need them.
+"""Sequence numbers on non-FIFO channels (Kshemkalyani and Singhal 1998, Section 7.1; readings KS-31b and KS-31c).
+
+The proofs show, for any number of processes, that the numbers make channels FIFO, and that the KS algorithm does not
+need them. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -28,8 +30,7 @@ LABELS = ("KS-31b",)
 
 @dataclass(frozen=True)
 class Numbered:
-    """pasts and channels: what happened. last(d, a): the last number in sequence from a at d; arrived(d, m): m has
-    arrived at d."""
+    """The state. last(d, a): the last in-sequence number from a at d. arrived(d, m): m has arrived at d."""
 
     pasts: Pasts
     channels: Channels
@@ -38,7 +39,7 @@ class Numbered:
 
 
 def some_state() -> Numbered:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return Numbered(
         some_pasts(),
         some_channels(),
@@ -48,19 +49,19 @@ def some_state() -> Numbered:
 
 
 def initial(s: Numbered) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     nothing = And(ForAll([d, a], s.last(d, a) == 0), ForAll([d, m], Not(s.arrived(d, m))))
     return And(s.pasts.initially(), s.channels.initially(), nothing)
 
 
 def send(s: Numbered, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M; the copy to d has the number index(M, d)."""
+    """Return the action in which i sends M. The copy to d has the number index(M, d)."""
     after = replace(s, pasts=s.pasts.after_send(i, M), channels=s.channels.after_send(i, M))
     return Action("send", And(s.pasts.may_send(i, M), s.channels.takes(i, M)), after)
 
 
 def arrive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """M arrives at j, in sequence."""
+    """Return the action in which M arrives at j, as the next in sequence."""
     i = sender(M)
     next = steps("KS-31b", index(M, j) == s.last(j, i) + 1, BoolVal(True))
     after = replace(
@@ -72,13 +73,13 @@ def arrive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
 
 
 def receive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """j delivers M, which has arrived, if KS lets it."""
+    """Return the action in which j delivers the arrived M, at any time that the algorithm above allows."""
     guard = And(s.arrived(j, M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
     return Action("delivery", guard, replace(s, pasts=s.pasts.after_delivery(j, M)))
 
 
 def facts(s: Numbered) -> list[tuple[str, z3.BoolRef]]:
-    """What has arrived, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that exactly a prefix of each channel has arrived."""
     sent, delivered = s.pasts.sent, s.pasts.delivered
     return [
         *s.channels.facts(sent),
@@ -104,7 +105,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def in_sequence(steps: Steps) -> Iterable[Condition]:
-    """Channels are FIFO, and the next copy of a channel can arrive."""
+    """Yield the conditions that channels are FIFO and that the next copy of a channel can always arrive."""
     fifo = (*KNOWN, S.arrived(j, n), before(m, n), dest(m, j))
     yield Condition("KS-31b: copies arrive in the order of their channel", fifo, S.arrived(j, m))
     earlier = ForAll([m], Implies(And(before(m, M), dest(m, j)), S.arrived(j, m)))
@@ -117,7 +118,7 @@ def in_sequence(steps: Steps) -> Iterable[Condition]:
 
 
 def not_needed(steps: Steps) -> Iterable[Condition]:
-    """A copy that passes RCV(1) is the next of its channel, so that a test of its number waits for nothing else."""
+    """Yield the conditions that a copy which passes RCV(1) is already the next of its channel."""
     passes = ks.rcv(KS, j, M, steps)
     known = (*KS_KNOWN, passes.guard)
     for name, formula in ks_safety.come_first(KS, passes):

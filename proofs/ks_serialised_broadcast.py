@@ -1,8 +1,9 @@
-"""Serialised broadcast (Kshemkalyani, Singhal 1998, Section 7.1), as a transition system for any number of processes
-with the readings of the model's defaults (KS-25c, KS-25own y): a copy names one broadcast, the last of the system.
+"""Proof of serialised broadcast (Kshemkalyani and Singhal 1998, Section 7.1), for any number of processes.
 
-An own copy counts as delivered when the broadcast that it names does. The model takes all own copies that may count in
-the step in which the first may; here each is a step of its own (d2 own).
+Only the holder of a token broadcasts, and a copy names just the previous broadcast (readings KS-25c, KS-25own y). The
+sender's own copy counts as delivered once the broadcast that it names does. The Python model handles all such own
+copies in one step; here each takes its own. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts`
+defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -29,9 +30,8 @@ LABELS = ("s1", "s2", "s4", "d1", "d2", "m1")
 
 @dataclass(frozen=True)
 class Serialised:
-    """pasts and token: what happened. last(p, m): with the token goes that m is the last broadcast. SR(p, a): the
-    largest time of a broadcast of a that counts as delivered at p. own(p, m): its own copy of m waits. names(x, m): the
-    copies of x name m."""
+    """The state. last(p, m): the token at p records m as the last broadcast. SR(p, a): the time of the latest broadcast
+    of a that counts as delivered at p. own(p, m): p's own copy of m is waiting. names(x, m): x names m."""
 
     pasts: Pasts
     token: Token
@@ -41,13 +41,13 @@ class Serialised:
     names: Relation
 
     def counts(self, p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-        """m is delivered at p, or counts as delivered at its sender."""
+        """Return the formula: m is delivered at p, or p is its sender and counts it as delivered."""
         here = And(self.pasts.sent(m), Not(self.own(p, m)))
         return If(sender(m) == p, here, self.pasts.delivered(p, m, p))
 
 
 def some_state() -> Serialised:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return Serialised(
         some_pasts(),
         some_token(),
@@ -59,13 +59,13 @@ def some_state() -> Serialised:
 
 
 def initial(s: Serialised) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     nothing = ForAll([p, m], Not(Or(s.last(p, m), s.own(p, m))))
     return And(s.pasts.initially(), s.token.initially(), nothing, ForAll([p, a], s.SR(p, a) == 0))
 
 
 def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """The holder of the token broadcasts M; its own copy waits."""
+    """Return the action in which the token holder broadcasts M. Its own copy waits."""
     after = replace(
         s,
         pasts=s.pasts.after_send(i, M),
@@ -79,30 +79,30 @@ def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
 
 
 def ready(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """d1: the broadcast that M names counts as delivered."""
+    """Return the delivery condition d1: the broadcast that M names counts as delivered."""
     return ForAll([m], Implies(s.names(M, m), time(m) <= s.SR(j, sender(m))))
 
 
 def counted(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> Number:
-    """SR when M counts at j too."""
+    """Return SR after M counts as delivered at j."""
     latest = lambda p, a: If(And(p == j, a == sender(M)), larger(s.SR(p, a), time(M)), s.SR(p, a))  # noqa: E731
     return steps("d2", latest, s.SR)
 
 
 def receive(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """j receives and delivers M."""
+    """Return the action in which j receives and delivers M."""
     after = replace(s, pasts=s.pasts.after_delivery(j, M), SR=counted(s, j, M, steps))
     return Action("delivery", And(undelivered(s.pasts, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
 
 
 def take_own(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """The own copy of M counts."""
+    """Return the action in which the sender's own copy of M comes to count as delivered."""
     after = replace(s, SR=counted(s, i, M, steps), own=lambda p, m: And(s.own(p, m), Not(And(p == i, m == M))))
     return Action("own copy", And(s.own(i, M), steps("d1", ready(s, i, M), BoolVal(True))), after)
 
 
 def pass_on(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """m1: the holder sends the token to j, with what it says of the last broadcast."""
+    """Return the action m1: the holder sends the token to j, with its record of the last broadcast."""
     after = replace(
         s,
         token=s.token.passed(i, j),
@@ -112,7 +112,7 @@ def pass_on(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEP
 
 
 def facts(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
-    """All processes deliver in the order of the broadcasts; inductive together with the theory of pasts."""
+    """Return the invariant conjuncts that all processes deliver in the order of the broadcasts."""
     sent = s.pasts.sent
     return [
         *s.token.facts(sent),
@@ -138,7 +138,7 @@ S = some_state()
 
 
 def named_counts(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
-    """What d1 says of a copy that passes it."""
+    """Return the lemmas that a copy passes d1 only after all earlier broadcasts count as delivered."""
     if action.name not in ("delivery", "own copy"):
         return []
     here, named = (j if action.name == "delivery" else i), s.token.nth(time(M) - 1)
@@ -171,7 +171,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the paper; the next of all broadcasts is ready; there is one pair."""
+    """Yield the conditions for causal order, that the next broadcast is ready, and that a copy names only one."""
     yield delivered_in_order("serialised broadcast: M is delivered before M'", INDUCTION)
     earlier = ForAll([m], Implies(And(S.pasts.sent(m), time(m) < time(M)), S.counts(j, m)))
     next = (*KNOWN, S.pasts.sent(M), earlier)

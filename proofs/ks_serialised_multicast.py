@@ -1,6 +1,8 @@
-"""Serialised multicast (Kshemkalyani, Singhal 1998, Section 7.1), as a transition system for any number of processes
-with the reading of the model's default (KS-26b): a copy names, for each process, the latest message to it; the vector
-goes with the token. No process sends to itself, so that KS-26own makes no difference.
+"""Proof of serialised multicast (Kshemkalyani and Singhal 1998, Section 7.1), for any number of processes.
+
+Only the holder of a token sends. A vector of the latest message to each process travels with the token and on each copy
+(reading KS-26b). No process sends to itself, so KS-26own is irrelevant. Labels such as d1 are steps of the pseudo-code
+in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -25,14 +27,14 @@ from .witnessed import WitnessedInduction
 LABELS = ("s1", "s2", "s4", "d1", "d2", "m1")
 
 latest_to_before = Function("latest_to_before", Message, Process, Message)
-"""latest_to_before(x, d): `latest_to` just before the send of x."""
+"""latest_to_before(x, d): the value of `latest_to(d)` just before the send of x."""
 
 
 @dataclass(frozen=True)
 class Serialised:
-    """pasts, senders and token: what happened. last(p, d, m): with the token goes that m is the latest message to d.
-    SR(p, a): the largest number of a message of a delivered at p. names(x, d, m): the copies of x name m for d.
-    latest_to(d): the latest message to d, if there is one."""
+    """The state. last(p, d, m): the token at p records m as the latest message to d. SR(p, a): the number of the latest
+    message of a delivered at p. names(x, d, m): x names m for d. latest_to(d): a ghost, the latest message to d, if
+    any."""
 
     pasts: Pasts
     senders: Senders
@@ -44,7 +46,7 @@ class Serialised:
 
 
 def some_state() -> Serialised:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return Serialised(
         some_pasts(),
         some_senders(),
@@ -57,13 +59,13 @@ def some_state() -> Serialised:
 
 
 def initial(s: Serialised) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     nothing = And(ForAll([p, d, m], Not(s.last(p, d, m))), ForAll([p, a], s.SR(p, a) == 0))
     return And(s.pasts.initially(), s.senders.initially(), s.token.initially(), nothing)
 
 
 def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """The holder of the token sends M with the vector, and replaces the entries of the destinations."""
+    """Return the action in which the token holder sends M with the vector and then updates the vector."""
 
     def last(d: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
         return steps("s4", If(dest(M, d), m == M, s.last(i, d, m)), s.last(i, d, m))
@@ -84,26 +86,26 @@ def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
 
 
 def ready(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """d1: the message that M names for j is delivered there."""
+    """Return the delivery condition d1: j has delivered the message that M names for j."""
     return ForAll([m], Implies(s.names(M, j, m), number(m) <= s.SR(j, sender(m))))
 
 
 def receive(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """j receives and delivers M."""
+    """Return the action in which j receives and delivers M."""
     SR = lambda p, a: If(And(p == j, a == sender(M)), larger(s.SR(p, a), number(M)), s.SR(p, a))  # noqa: E731
     after = replace(s, pasts=s.pasts.after_delivery(j, M), SR=steps("d2", SR, s.SR))
     return Action("delivery", And(undelivered(s.pasts, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
 
 
 def pass_on(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """m1: the holder sends the token to j, with the vector."""
+    """Return the action m1: the holder sends the token and the vector to j."""
     last = lambda d, m: steps("m1", s.last(i, d, m), BoolVal(False))  # noqa: E731
     after = replace(s, token=s.token.passed(i, j), last=lambda p, d, m: If(p == j, last(d, m), s.last(p, d, m)))
     return Action("passing the token", And(s.token.holds(i), i != j), after)
 
 
 def facts(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
-    """A process delivers what is sent to it in the order of the sends; inductive together with the theory of pasts."""
+    """Return the invariant conjuncts that each process delivers its messages in the order of their sends."""
     sent, delivered = s.pasts.sent, s.pasts.delivered
     to_d, latest, before_x = And(sent(m), dest(m, d)), s.latest_to(d), latest_to_before(x, d)
     return [
@@ -136,7 +138,7 @@ S = some_state()
 
 
 def named_delivered(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
-    """What d1 says of a copy that passes it."""
+    """Return the lemmas that a copy passes d1 only after all earlier messages to j are delivered."""
     if action.name != "delivery":
         return []
     earlier, named = And(s.pasts.sent(m), dest(m, j), time(m) < time(M)), latest_to_before(M, j)
@@ -165,7 +167,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the paper; the next of the messages to a process is ready; there are n pairs."""
+    """Yield the conditions for causal order, that the next message is ready, and that a copy names at most n."""
     delivered = S.pasts.delivered
     yield delivered_in_order("serialised multicast: M is delivered before M'", INDUCTION)
     earlier = ForAll([m], Implies(And(S.pasts.sent(m), dest(m, j), time(m) < time(M)), delivered(j, m, j)))
@@ -176,8 +178,8 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
 
 
 def own_vectors() -> list[Condition]:
-    """KS-26a: the vector is the sender's own, changed by its sends and deliveries. 1 sends a to 3 and b to 2, and
-    passes the token on; 2, which has delivered b, knows of no message to 3, and sends c to 3."""
+    """Refute KS-26a, where each process keeps its own vector. Process 1 sends a to 3 and b to 2, and passes the token.
+    Process 2 delivers b, knows of no message to 3, and sends c, which overtakes a."""
     w = world_of(a=(1, {3}), b=(1, {2}), c=(2, {3}))
     one, two, three = (w.process(number) for number in (1, 2, 3))
     a, b, c = (w.message(name) for name in w.sends)

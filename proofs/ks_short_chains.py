@@ -1,10 +1,10 @@
-"""Kshemkalyani-Singhal, Section 7.1, Lemma 8: causal order over chains of one and of two messages, as a transition
-system for any number of processes, with the labels and default readings of the model (KS-23a, KS-23sendb, KS-23owna).
+"""The algorithm of Lemma 8 of Kshemkalyani and Singhal (Section 7.1), which orders chains of at most two messages.
 
-A chain of at most two messages leads from Send(m) to the delivery of x if the sender of x has sent m before, or has
-delivered before it a message of the sender of m that is m or was sent after m: then it knew of m by one hop. `known`
-and `known_before` are causal pasts that end there. A number in a matrix is the message that it stands for, and `has_`
-tells whether there is one (it is not 0).
+This Z3 transition system covers any number of processes, with the default readings KS-23a, KS-23sendb and KS-23owna.
+Such a chain leads from Send(m) to the delivery of x if the sender of x had sent m, or had delivered m or a later
+message of m's sender. `known` and `known_before` are causal pasts cut off at that length. A matrix entry is modelled as
+the message that it numbers, and a `has_` relation says that it is not 0. Labels such as d1 are steps of the pseudo-code
+in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ had = Function("had", Message, Message, Bool)
 
 @dataclass(frozen=True)
 class Reading:
-    """How the proof of the lemma is read: KS-23send, KS-23own and KS-23."""
+    """A choice of readings of the lemma's proof: KS-23send, KS-23own and KS-23."""
 
     counts_itself: bool = True
     names_own: bool = True
@@ -44,9 +44,9 @@ DEFAULT = Reading()
 
 @dataclass(frozen=True)
 class Chains:
-    """sent(m); got(p, m): m is delivered at p; known(p, m): see above. latest(p, a, d): the latest message of a to d
-    that p knows of; SR(p, a): the last of a that p delivered. row(x, d), column(x, e, a): lists (1) and (2) of the copy
-    of x to e."""
+    """The state. got(p, m): m is delivered at p. latest(p, a, d): the latest message from a to d that p knows of. SR(p,
+    a): the last message of a delivered at p. row(x, d), column(x, e, a): the paper's lists (1) and (2) on the copy of x
+    to e."""
 
     sent: Relation
     got: Relation
@@ -62,7 +62,7 @@ class Chains:
 
 
 def some_state() -> Chains:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return Chains(
         Function("sent", Message, Bool),
         Function("got", Process, Message, Bool),
@@ -79,7 +79,7 @@ def some_state() -> Chains:
 
 
 def initial(s: Chains) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(
         ForAll([m], Not(s.sent(m))),
         ForAll([p, m], Not(Or(s.got(p, m), s.known(p, m)))),
@@ -89,12 +89,12 @@ def initial(s: Chains) -> z3.BoolRef:
 
 
 def up_to(m: z3.ExprRef, n: z3.ExprRef) -> z3.BoolRef:
-    """m is n or an earlier message of its sender: its number is at most that of n."""
+    """Return the formula: m is n or an earlier message of the same sender."""
     return Or(m == n, before(m, n))
 
 
 def send(s: Chains, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, reading: Reading = DEFAULT) -> Action:
-    """i sends M with (1) and (2)."""
+    """Return the action in which i sends M with the lists (1) and (2)."""
 
     def latest(d: z3.ExprRef) -> z3.ExprRef:
         return steps("s1", If(dest(M, d), M, s.latest(i, i, d)), s.latest(i, i, d))
@@ -135,18 +135,18 @@ def send(s: Chains, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, read
 
 
 def ready(s: Chains, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """d1: of each sender, a message with at least the number in (2) is delivered."""
+    """Return d1: from each sender, j has delivered a message at least as new as the one in list (2)."""
     named = s.column(M, j, a)
     return ForAll([a], Implies(s.has_column(M, j, a), And(s.has_SR(j, a), up_to(named, s.SR(j, a)))))
 
 
 def in_transit(s: Chains, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
+    """Return the formula: the copy of M to j is sent and not yet delivered."""
     return And(s.sent(M), dest(M, j), Not(s.got(j, M)))
 
 
 def receive(s: Chains, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, reading: Reading = DEFAULT) -> Action:
-    """j receives and delivers M."""
+    """Return the action in which j receives and delivers M."""
     i = sender(M)
 
     def latest(a: z3.ExprRef, d: z3.ExprRef) -> tuple[z3.ExprRef, z3.BoolRef]:
@@ -177,12 +177,12 @@ def receive(s: Chains, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, r
 
 
 def ordered(s: Chains) -> z3.BoolRef:
-    """Deliveries respect chains of one and of two messages."""
+    """Return the formula: deliveries respect chains of one and two messages."""
     return ForAll([p, m, x], Implies(And(s.got(p, x), known_before(x, m), dest(m, p)), s.got(p, m)))
 
 
 def chains(s: Chains) -> list[tuple[str, z3.BoolRef]]:
-    """What is known by one hop."""
+    """Return the invariant conjuncts that define knowledge over at most one hop."""
     by_hop = Exists([g], And(s.got(p, g), up_to(m, g)))
     hop_before = Exists([g], And(had(x, g), up_to(m, g)))
     return [
@@ -202,7 +202,7 @@ def chains(s: Chains) -> list[tuple[str, z3.BoolRef]]:
 
 
 def lists(s: Chains, exact: bool = True) -> list[tuple[str, z3.BoolRef]]:
-    """What the matrices and the lists on copies have: the latest of what is known. `exact`: and nothing that is not."""
+    """Return the conjuncts that matrices and lists hold the latest known messages; if `exact`, only those."""
     latest, SR, row, column = s.latest(p, sender(m), d), s.SR(p, sender(m)), s.row(x, d), s.column(x, e, sender(m))
     named, carried = s.latest(p, a, d), s.column(x, e, a)
     of_latest = s.known(p, named) if exact else s.sent(named)
@@ -231,5 +231,5 @@ def lists(s: Chains, exact: bool = True) -> list[tuple[str, z3.BoolRef]]:
 
 
 def invariant(s: Chains, exact: bool = True) -> list[tuple[str, z3.BoolRef]]:
-    """What is known, what is stored and carried of it, and the order of deliveries."""
+    """Return the inductive invariant: knowledge, the stored and carried lists, and the delivery order."""
     return [*chains(s), *lists(s, exact), ("deliveries respect chains of two", ordered(s))]

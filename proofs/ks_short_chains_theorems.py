@@ -1,4 +1,7 @@
-"""KS, Lemma 8: with 2n identifiers on a copy, deliveries respect chains of one and of two messages."""
+"""Lemma 8 of Kshemkalyani and Singhal: 2n identifiers per copy suffice to order chains of one and two messages.
+
+`ks_short_chains` defines the algorithm. Two other readings, and the extension to longer chains, are refuted.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ BOTH = Reading(records_column=True)
 
 
 def come_first(s: Chains, action: Action) -> list[tuple[str, z3.BoolRef]]:
-    """What d1 says of a copy that passes it."""
+    """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     if action.name != "receive":
         return []
     due = And(known_before(M, m), dest(m, j))
@@ -32,7 +35,7 @@ def come_first(s: Chains, action: Action) -> list[tuple[str, z3.BoolRef]]:
 
 
 def induction(name: str, reading: Reading) -> InductionByLemmas[Chains]:
-    """Of the algorithm in this reading. Knowledge may come from farther than one hop where columns are recorded."""
+    """Return the induction for a reading. If columns are recorded, knowledge may exceed one hop."""
     return InductionByLemmas(
         name,
         S,
@@ -49,8 +52,8 @@ COLUMNS = induction("chains of two, columns recorded", BOTH)
 
 
 def order(known: InductionByLemmas[Chains], name: str) -> Callable[[Steps], Iterable[Condition]]:
-    """In the words of the definition: the sender of M has sent M1 before it, or delivered before it a message of the
-    sender of M1 that is M1 or later."""
+    """Return the conditions that M1 is delivered before M if the sender of M had sent M1, or had delivered M1 or a
+    later message of M1's sender."""
 
     def conditions(steps: Steps) -> Iterable[Condition]:
         here = (*known.hypotheses, S.got(j, M), dest(M1, j))
@@ -61,7 +64,7 @@ def order(known: InductionByLemmas[Chains], name: str) -> Callable[[Steps], Iter
 
 
 def exact(steps: Steps) -> Iterable[Condition]:
-    """Order, and no needless delay: a copy waits only for what must come before it on a chain of at most two."""
+    """Yield Lemma 8: deliveries respect short chains, and a copy waits for nothing else."""
     yield from order(INDUCTION, "L8")(steps)
     due = ForAll([m], Implies(And(known_before(M, m), dest(m, j)), S.got(j, m)))
     yield Condition("L8: what is due is ready", (*INDUCTION.hypotheses, short.in_transit(S, j, M), due),
@@ -69,7 +72,7 @@ def exact(steps: Steps) -> Iterable[Condition]:
 
 
 def run_of(world: World, reading: Reading, steps: Sequence[tuple[str, int, str]]) -> Run[Chains]:
-    """The run of these sends and receipts: what is done, the process, the message."""
+    """Return the run of these steps, each given as ("send" or "receive", process, message)."""
     run = started(world, S, short.initial)
     for done, process, message in steps:
         move = short.send if done == "send" else short.receive
@@ -79,7 +82,7 @@ def run_of(world: World, reading: Reading, steps: Sequence[tuple[str, int, str]]
 
 
 def without_itself() -> Sequence[Condition]:
-    """1 sends a to 2 and 3: the copy to 2 does not say that a goes to 3, to which 2 sends b, delivered before a."""
+    """Refute KS-23senda: 1 sends a to 2 and 3. Process 2 is not told of the copy to 3, and its b overtakes it."""
     w = world_of(a=(1, {2, 3}), b=(2, {3}))
     steps = [("send", 1, "a"), ("receive", 2, "a"), ("send", 2, "b"), ("receive", 3, "b")]
     run = run_of(w, Reading(counts_itself=False), steps)
@@ -87,15 +90,15 @@ def without_itself() -> Sequence[Condition]:
 
 
 def without_own() -> Sequence[Condition]:
-    """1 sends a and b to 2, which delivers b first."""
+    """Refute KS-23ownb: 1 sends a and b to 2, which delivers b first."""
     w = world_of(a=(1, {2}), b=(1, {2}))
     run = run_of(w, Reading(names_own=False), [("send", 1, "a"), ("send", 1, "b"), ("receive", 2, "b")])
     return [run.condition("KS-23ownb: chains of one", short.ordered(run.state))]
 
 
 def longer() -> Sequence[Condition]:
-    """A chain of three, as in the proof of Theorem 8: a from 1 to 2 and 4, b from 2 to 3, c from 3 to 4, which has
-    not received a."""
+    """Refute the lemma for a chain of three, as in Theorem 8: a goes from 1 to 2 and 4, b from 2 to 3, and c from 3 to
+    4, where it overtakes a."""
     w = World(4, {"a": (1, frozenset({2, 4})), "b": (2, frozenset({3})), "c": (3, frozenset({4}))})
     steps = [("send", 1, "a"), ("receive", 2, "a"), ("send", 2, "b"), ("receive", 3, "b"), ("send", 3, "c")]
     run = run_of(w, short.DEFAULT, [*steps, ("receive", 4, "c")])

@@ -1,7 +1,7 @@
-"""KS, Section 6.2: how many entries of one sender LOG and O_M may have, and the complement encoding.
+"""Size bounds of Kshemkalyani-Singhal (KS), Section 6.2: entries per sender in LOG and O_M, and complement encoding.
 
-A set has at most as many elements as another if each has a place of its own there. The place of an entry is a
-destination that its D-field still has, or, if that is empty, any destination of the message.
+The bounds use an injection from a sender's entries to processes: `place` maps an entry to a destination that it still
+lists, or to any destination of its message if it is empty. `S` is an arbitrary state of the system in `ks`.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ place_m = Function("place_m", Message, Process, Message, Process)
 
 
 def has_place(D: Callable[[z3.ExprRef], z3.BoolRef], place: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-    """`place` is in the D-field of m, or that is empty and it is a destination of m."""
+    """Return the formula: `place` is in D, or D is empty and `place` is a destination of m."""
     return If(Exists([left], D(left)), D(place), dest(m, place))
 
 
 def bounded(steps: Steps) -> Iterable[Condition]:
-    """Two entries of one sender have different places, and none is the sender: at most n - 1 entries."""
+    """Yield the conditions for at most n - 1 entries per sender: their places differ, and none is the sender."""
     places = ForAll([named], Implies(S.entry(p, named), has_place(lambda d: S.D(p, named, d), place(p, named), named)))
     two = And(S.entry(p, m), S.entry(p, n), sender(m) == sender(n), m != n)
     yield Condition("S1: places in LOG", (*KNOWN, places, two), place(p, m) != place(p, n))
@@ -45,7 +45,7 @@ def bounded(steps: Steps) -> Iterable[Condition]:
 
 
 def room(steps: Steps) -> Iterable[Condition]:
-    """m has an empty entry: its destinations are in no D-field of its sender, nor is the sender."""
+    """Yield the conditions that no entry of a sender lists the sender or a destination of its empty entry."""
     empty = And(S.entry(p, m), Not(Exists([left], S.D(p, m, left))), dest(m, d))
     other = And(S.entry(p, n), sender(n) == sender(m))
     yield Condition("S2: LOG", (*KNOWN, empty, other), Not(S.D(p, n, d)))
@@ -57,8 +57,8 @@ def room(steps: Steps) -> Iterable[Condition]:
 
 
 def per_sender() -> Sequence[Condition]:
-    """1 sends to 2, to 3 and to 2 again. Of three processes the last copy names two in entries of 1, each in an entry
-    with one destination, whose complement is larger."""
+    """Refute the bound n/2 per sender. Of three processes, 1 sends to 2, 3 and 2. The last copy lists two destinations,
+    in two entries that are each smaller than their complements."""
     w = world_of(a=(1, {2}), b=(1, {3}), c=(1, {2}))
     run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), snd(w, 1, "c")])
     s = run.state
@@ -72,7 +72,7 @@ def per_sender() -> Sequence[Condition]:
 
 
 def per_entry(steps: Steps) -> Iterable[Condition]:
-    """An entry of `size` destinations of `count` processes transmits the smaller of D and its complement."""
+    """Yield the condition that the smaller of an entry's D and its complement has at most n/2 members."""
     size, count = Ints("size count")
     sent = If(count - size < size, count - size, size)
     yield Condition("S4: per entry", (size >= 0, size <= count), And(sent >= 0, 2 * sent <= count))

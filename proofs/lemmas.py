@@ -1,4 +1,8 @@
-"""What inductions need that are proved by way of lemmas: small witnesses, and the choice of facts."""
+"""Small-model non-vacuity checks and premise selection.
+
+A witness is a model that shows an action to be possible, so that an induction is not vacuous. Z3 finds witnesses at
+once when they are limited to a few elements, and a model with the limit is also a model without it.
+"""
 
 from __future__ import annotations
 
@@ -18,17 +22,17 @@ class InductionByLemmas(Induction[State]):
     witness_size: int = 3
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
-        """The same as of any induction, with few processes and messages: such a model is found at once."""
+        """Return the usual non-vacuity checks, with the size limit added."""
         return [(name, (*formulas, *few(self.witness_size))) for name, formulas in super().witnesses()]
 
 
 def few(count: int = 3) -> tuple[z3.BoolRef, z3.BoolRef]:
-    """There are at most so many processes, and so many messages."""
+    """Return the formulas that there are at most `count` processes and at most `count` messages."""
     processes = [Const(f"P{number}", Process) for number in range(1, count + 1)]
     messages = [Const(f"M{number}", Message) for number in range(1, count + 1)]
     return ForAll([p], Or(*(p == one for one in processes))), ForAll([m], Or(*(m == one for one in messages)))
 
 
 def chosen(facts: Named, *names: str) -> tuple[z3.BoolRef, ...]:
-    """The facts of these names: a proof that uses no others is found at once."""
+    """Return the named conjuncts only. Z3 finds a proof much faster without irrelevant hypotheses."""
     return tuple(formula for name, formula in facts if name in names)

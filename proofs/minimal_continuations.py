@@ -1,10 +1,10 @@
-"""Continuations of a cut, as formulas: what follows if the holder has these facts, and is it against causal order?
+"""Boolean encoding of all continuations of a cut, to find one that violates causal order when facts are missing.
 
-Unknown are the steps, and the facts of the holder. `twin` asks in addition for a second run before the cut, with the
-same events, in which some destinations were not addressed: everyone who acts, and every copy that is received, has the
-same facts and the same messages in both runs, the holder has its facts in this one *because they are what is required*,
-and the last delivery is right. Then whoever sees no more than facts cannot do what is right in both runs: to deliver is
-wrong in the one, and in the other there is nothing to wait for.
+`minimal_cut` defines cuts, facts and the holder. The unknowns are the steps and the holder's facts. A twin is a second
+run with the same events in which some destinations were not addressed. Every acting process and received copy has the
+same facts and messages in both runs, the holder's facts are exactly those required in the twin, and there the last
+delivery is correct. No algorithm that sees only facts can then be right in both runs: delivering is wrong in one, and
+in the other there is nothing to wait for.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Row = dict[Fact, Bit]
 
 
 class Continuation(NamedTuple):
-    """The steps, and the other run that looks the same, where one was asked for."""
+    """The steps of a continuation, and the indistinguishable twin run if one was requested."""
 
     moves: tuple[Move, ...]
     twin: Cut | None
@@ -32,7 +32,7 @@ class Continuation(NamedTuple):
 
 @dataclass
 class Moment:
-    """Everything after some steps: what processes know of, their facts, what is delivered, what new copies carry."""
+    """The symbolic state after some steps: known messages, facts, deliveries, and the contents of copies."""
 
     known: dict[tuple[int, Name], Bit]
     facts: dict[tuple[int, Fact], Bit]
@@ -40,19 +40,19 @@ class Moment:
     is_sent: dict[Name, Bit]
     dests: dict[Fact, Bit]
     carried_known: dict[tuple[Name, Name], Bit]
-    """(new message, known before it)."""
+    """For each (message, earlier message): whether the earlier one is in the past of the send."""
     carried: dict[tuple[Copy, Fact], Bit]
 
 
 class Continuations:
-    """The continuations of a cut with at most `sends` more messages: all of them, since each copy is received once."""
+    """All continuations of a cut with at most `sends` more messages. Each copy is received at most once."""
 
     def __init__(self, cut: Cut, sends: int, deadline: float | None = None) -> None:
         self.cut = cut
         self.deadline = deadline
         self.solver = z3.Solver()
         self.new: list[Name] = [(0, number) for number in range(1, sends + 1)]
-        """Messages to come, by the order of their sends."""
+        """Placeholders for the future messages, in the order of their sends."""
         self.messages: list[Name] = [*sorted(cut.sent), *self.new]
         self.all_facts: list[Fact] = [(m, d) for m in self.messages for d in self._addressable(m)]
         self.held: dict[Fact, Bit] = {fact: z3.Bool(f"F{fact}") for fact in cut.possible}
@@ -61,13 +61,13 @@ class Continuations:
         self.violated: list[Bit] = []
         self.twin = z3.Bool("twin")
         self.other = {(m, d): z3.Bool(f"to{m}{d}") for m in cut.sent for d in cut.sent[m].dests}
-        """Whom the twin addresses."""
+        """For each (message, destination): whether the twin run addresses it."""
         self._moves = [*self._sends(), *self._receipts()]
         self._unroll()
 
     def violating(self, facts: Facts, *, twin: bool = False, shortest: bool = True) -> Continuation | None:
-        """A continuation that ends against causal order where the holder has `facts`, and its twin if asked for; None
-        if there is none. Raises Undecided where Z3 does not say."""
+        """Return a continuation that violates causal order if the holder has `facts`, with its twin if requested, or
+        None. Raises Undecided if Z3 returns `unknown`."""
         assumed = [bit if fact in facts else z3.Not(bit) for fact, bit in self.held.items()]
         assumed.append(self.twin if twin else z3.Not(self.twin))
         if not shortest:
@@ -91,7 +91,7 @@ class Continuations:
         return Continuation(tuple(self._read(model, most)), self._read_twin(model) if twin else None)
 
     def _read_twin(self, model: z3.ModelRef) -> Cut:
-        """The twin as a run: of each message the destinations that it keeps."""
+        """Return the twin run from a model: the destinations that each message keeps."""
         sends = (
             (m, replace(sending, dests=frozenset(d for d in sending.dests if _true(model, self.other[m, d]))))
             for m, sending in self.cut.sends
@@ -99,7 +99,7 @@ class Continuations:
         return replace(self.cut, sends=frozenset(sends))
 
     def _read(self, model: z3.ModelRef, most: int) -> Iterator[Move]:
-        """The steps up to the first violation, with the new messages named as the observer will name them."""
+        """Yield the steps up to the first violation, naming new messages as `Observer` does."""
         names: dict[Name, Name] = {}
         count = {p: sum(m[0] == p for m in self.cut.sent) for p in self.cut.everyone}
         for step in range(most):
@@ -160,14 +160,14 @@ class Continuations:
             over = either(over, wrong)
 
     def _ordered(self, before: dict[Move, Bit], after: dict[Move, Bit]) -> Iterator[Bit]:
-        """A receipt is not followed by a step of another process that is listed before it: the two can be exchanged."""
+        """Yield partial-order constraints: no receipt precedes a step of another process listed before it."""
         for place, move in enumerate(self._moves):
             if move.taken is not None:
                 exchanged = [after[earlier] for earlier in self._moves[:place] if earlier.process != move.process]
                 yield implies(before[move], neg(disj(exchanged)))
 
     def _after(self, now: Moment, acts: dict[Move, Bit]) -> tuple[Moment, Bit]:
-        """The next moment, and whether the step is a delivery against causal order."""
+        """Return the next state, and whether the step is a delivery that violates causal order."""
         then = Moment(*(dict(part) for part in vars(now).values()))
         sends = {m: a for m, a in acts.items() if m.taken is None}
         self._send(now, then, sends)
@@ -233,7 +233,7 @@ class Continuations:
         return wrong
 
     def _twin_is_a_run(self) -> Iterator[Bit]:
-        """What was delivered was addressed in the twin too, and the holder has what is required in the twin."""
+        """Yield the constraints that the twin has all deliveries and requires exactly the holder's facts."""
         cut = self.cut
         yield from (self.other[fact] for fact in cut.delivered)
         if cut.copy is None:
@@ -243,7 +243,7 @@ class Continuations:
         yield from (implies(self.twin, same(required.get(fact, False), bit)) for fact, bit in self.held.items())
 
     def _required(self, known: frozenset[Name], delivered: frozenset[Fact]) -> Row:
-        """The facts required in the twin."""
+        """Return the facts that this past requires in the twin."""
         row = {}
         for m in known:
             for d in self.cut.sent[m].dests:
@@ -257,14 +257,14 @@ class Continuations:
                 if f[1] not in sending.dests - {copy[1]}}  # fmt: skip
 
     def _same_state(self, p: int) -> Bit:
-        """Process p has the same facts in the twin, unless it is the holder."""
+        """Return the formula: process p has the same facts in the twin, unless it is the holder."""
         if self.cut.copy is None and p == self.cut.at:
             return True
         row, required = self._required(self.cut.known_at(p), self.cut.delivered_known_at(p)), self.cut.required_at(p)
         return implies(self.twin, conj([same(bit, f in required) for f, bit in row.items()]))
 
     def _same_copy(self, copy: Copy) -> Bit:
-        """The copy has the same destinations in the twin and, unless it is the holder, the same facts."""
+        """Return the formula: the twin copy has the same destinations and, unless it is the holder, facts."""
         sending, required = self.cut.sent[copy[0]], self.cut.required_on(copy)
         row = {} if copy == self.cut.copy else self._on_copy(copy)
         equal = [same(bit, f in required) for f, bit in row.items()]

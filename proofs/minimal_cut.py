@@ -1,10 +1,10 @@
-"""What the observer of Theorem 2 knows: the facts of Kshemkalyani and Singhal, with nothing else about an algorithm.
+"""Cuts of a run, and a reference algorithm that uses only the facts of Kshemkalyani and Singhal (for their Theorem 2).
 
-A fact (m, d) says that d must still get m. The *observer* is the algorithm that stores and sends facts, and the names
-of the messages that it knows of, and nothing else. It delivers a copy at d when all messages m of facts (m, d) on it
-are delivered at d. Where two know of a message, a fact about it lasts if both have it: what is not said of a message
-that is known is no longer needed (Section 4.2). If every state and copy has just the facts that the Propagation
-Constraints require, then so it stays, whatever happens.
+A fact (m, d) says that m must still reach d. A cut is the causal past of one process state or copy, its holder. The
+observer is the algorithm that stores and sends only facts and the ids of known messages. It delivers a copy at d once
+every m with a fact (m, d) on the copy is delivered at d. If both sides of a receipt know a message, a fact about it
+survives only if both have it (Section 4.2). If all states and copies hold exactly the facts that the Propagation
+Constraints require, every step keeps it so.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 Name = tuple[int, int]
-"""A message: (sender, number)."""
+"""A message id: (sender, number)."""
 Fact = tuple[Name, int]
-"""(message, destination)."""
+"""The statement that a message must still reach a destination: (message, destination)."""
 Copy = tuple[Name, int]
 """A copy in transit: (message, destination)."""
 Facts = frozenset[Fact]
@@ -33,8 +33,8 @@ class Sending:
 
 @dataclass(frozen=True)
 class Cut:
-    """The past of one state or copy as a run of its own, which it is: `sends` are its messages, `delivered` who has
-    delivered which. The holder is process `at`, or, if there is one, the copy `copy`, whose message is among them."""
+    """The causal past of one state or copy, which is itself a run: its messages `sends` and its deliveries `delivered`.
+    The holder is the copy `copy` if given, whose message is in `sends`, and otherwise the process `at`."""
 
     processes: int
     at: int
@@ -44,28 +44,28 @@ class Cut:
 
     @cached_property
     def sent(self) -> Mapping[Name, Sending]:
-        """The messages."""
+        """The messages by id."""
         return dict(self.sends)
 
     @property
     def everyone(self) -> range:
-        """All processes."""
+        """The process numbers, 1 to n."""
         return range(1, self.processes + 1)
 
     @property
     def in_transit(self) -> list[Copy]:
-        """The copies that are not delivered."""
+        """The copies that are not yet delivered."""
         copies = [(name, d) for name, sending in sorted(self.sent.items()) for d in sorted(sending.dests)]
         return [copy for copy in copies if copy not in self.delivered]
 
     def known_at(self, process: int) -> frozenset[Name]:
-        """The messages in the past of a process."""
+        """Return the messages in the past of a process."""
         own = {name for name in self.sent if name[0] == process}
         got = {name for name, d in self.delivered if d == process}
         return frozenset(own | got | {known for name in own | got for known in self.sent[name].known})
 
     def delivered_known_at(self, process: int) -> frozenset[Fact]:
-        """The deliveries in the past of a process."""
+        """Return the deliveries in the past of a process."""
         own = {name for name in self.sent if name[0] == process}
         got = {(name, d) for name, d in self.delivered if d == process}
         learned = {one for name in own | {name for name, _ in got} for one in self.sent[name].delivered}
@@ -73,7 +73,7 @@ class Cut:
 
     @property
     def possible(self) -> list[Fact]:
-        """The facts that the holder may have: all about the messages that it knows of."""
+        """The facts that the holder could have: all those about the messages that it knows."""
         known = self.known_at(self.at) if self.copy is None else self.sent[self.copy[0]].known
         return [(name, d) for name in sorted(known) for d in sorted(self.sent[name].dests)]
 
@@ -83,17 +83,17 @@ class Cut:
         return self.required_at(self.at) if self.copy is None else self.required_on(self.copy)
 
     def required_at(self, process: int) -> Facts:
-        """The facts required in the state of a process."""
+        """Return the facts required in the state of a process."""
         return self._required(self.known_at(process), self.delivered_known_at(process))
 
     def required_on(self, copy: Copy) -> Facts:
-        """The facts required on a copy: those before the send, less those about other destinations of its message."""
+        """Return the facts required on a copy: the sender's, except those about its other destinations."""
         sending = self.sent[copy[0]]
         others = sending.dests - {copy[1]}
         return frozenset(f for f in self._required(sending.known, sending.delivered) if f[1] not in others)
 
     def _required(self, known: frozenset[Name], delivered: frozenset[Fact]) -> Facts:
-        """Addressed, not known to be delivered, not before a known message to the same destination."""
+        """Return the addressed pairs that are not known delivered and precede no known message to that process."""
         covered = {(before, d) for name in known for d in self.sent[name].dests for before in self.sent[name].known}
         addressed = {(name, d) for name in known for d in self.sent[name].dests}
         return frozenset(addressed - delivered - covered)
@@ -101,8 +101,8 @@ class Cut:
 
 @dataclass(frozen=True)
 class Move:
-    """A step of a continuation: `process` sends a message to `dests`, or receives the copy of `taken` if there is
-    one."""
+    """A step of a continuation: `process` receives the message `taken` or, if that is None, sends a new message to
+    `dests`."""
 
     process: int
     dests: frozenset[int] = frozenset()
@@ -111,7 +111,7 @@ class Move:
 
 @dataclass(frozen=True)
 class Knowledge:
-    """What a process or a copy has."""
+    """The known messages and the facts of a process or a copy."""
 
     known: frozenset[Name] = frozenset()
     facts: Facts = frozenset()
@@ -119,7 +119,7 @@ class Knowledge:
 
 @dataclass
 class Observer:
-    """The observer after a cut, and then after each step: the holder with `facts`, all others with what is required."""
+    """The reference algorithm, started at a cut. The holder has `facts`; all others have the required ones."""
 
     cut: Cut
     facts: Facts
@@ -140,7 +140,7 @@ class Observer:
             self.copies[cut.copy] = replace(self.copies[cut.copy], facts=self.facts)
 
     def send(self, process: int, dests: frozenset[int]) -> Name:
-        """SND: the next message of a process."""
+        """Send the next message of a process (SND) and return its id."""
         name = (process, 1 + sum(sender == process for sender, _ in self.dests))
         known, facts = self.states[process].known, self.states[process].facts
         for d in dests:
@@ -151,16 +151,16 @@ class Observer:
         return name
 
     def is_ready(self, copy: Copy) -> bool:
-        """The Delivery Condition."""
+        """Return whether the copy passes the Delivery Condition."""
         return all((m, d) in self.delivered for m, d in self.copies[copy].facts if d == copy[1])
 
     def is_right(self, copy: Copy) -> bool:
-        """Whether all messages to the destination that were sent before this one are delivered there."""
+        """Return whether all causal predecessors of the copy are delivered at its destination."""
         d = copy[1]
         return all((m, d) in self.delivered for m in self.copies[copy].known if d in self.dests[m])
 
     def receive(self, copy: Copy) -> None:
-        """RCV, of a copy that is ready."""
+        """Deliver a copy that is ready (RCV)."""
         (name, at), carried, here = copy, self.copies.pop(copy), self.states[copy[1]]
         known, own = carried.known | {name}, {(name, d) for d in self.dests[name]}
         there = {f for f in carried.facts | own if f[1] != at}
@@ -174,8 +174,8 @@ class Observer:
         return (f in facts or f[0] not in known) and (f in there or f[0] not in other)
 
     def violates(self, moves: Iterable[Move]) -> bool | None:
-        """Whether a continuation is possible and its last step, and no other, is against causal order; None where a
-        copy is not ready, so that it is no continuation."""
+        """Execute a continuation and return whether its last step violates causal order, or None if a copy is not
+        ready. Raises ValueError if an earlier step violates it."""
         wrong = False
         for move in moves:
             if wrong:

@@ -1,18 +1,16 @@
-"""Theorem 2 of Kshemkalyani and Singhal fact by fact (KS-33), and minimality as optimisation.
+"""Find a smallest set of facts that preserves causal order, to test Theorem 2 of Kshemkalyani and Singhal (KS-33).
 
-For a past of a state or of a copy, which is the *holder*, with everyone else as the Propagation Constraints want it:
+`minimal_cut` defines facts, the holder and the observer. All others hold what the Propagation Constraints require.
+- A set of facts is sufficient if, given to the holder, no continuation within the bound violates causal order.
+- `z3.Optimize` finds a smallest sufficient set, and whether it is unique.
+- For each fact in it, Z3 finds a shortest continuation that violates causal order without that fact.
+- A fact is indistinguishable if such a continuation has a twin (see `minimal_continuations`): then no algorithm that
+  sees only the other facts is correct. Otherwise the copy's receiver has the fact itself, and could stay safe by
+  keeping facts that are not required.
 
-- a set of facts is *enough* if the observer, with these in place of the holder's, delivers nothing against causal order
-  in any continuation with at most so many more sends;
-- of all sets that are enough, `z3.Optimize` finds a smallest one, and whether it is the only one;
-- for each fact of it, Z3 finds a shortest continuation that ends against causal order when the fact alone is missing;
-- the fact is *indistinguishable* when there is a continuation with a twin (`minimal_continuations`): then no algorithm
-  at all that sees only the remaining facts does what is right. Otherwise whoever receives the copy has the fact itself,
-  and would be safe if it kept what it has, at the price of facts that are not required.
-
-More facts never add deliveries. So what stops a continuation is a set of facts each of which stops it alone, and a set
-is enough just when it has one of these for each continuation: the smallest sets are found by asking for continuations
-of the smallest set that is not refuted yet. Each continuation that Z3 finds is executed by the observer as well.
+More facts never enable more deliveries, so a set is sufficient exactly if, for each violating continuation, it has a
+fact that alone blocks it. The search is counterexample-guided: it tests the smallest set not yet refuted. The observer
+re-executes every continuation that Z3 finds.
 """
 
 from __future__ import annotations
@@ -29,7 +27,7 @@ from .minimal_cut import Cut, Fact, Facts, Move, Observer
 
 @dataclass(frozen=True)
 class Dropped:
-    """A shortest continuation that ends against causal order without this fact; `indistinguishable`: one has a twin."""
+    """A fact with a shortest violation that follows without it. `indistinguishable`: one has a twin run."""
 
     fact: Fact
     continuation: tuple[Move, ...]
@@ -38,20 +36,20 @@ class Dropped:
 
 @dataclass(frozen=True)
 class Optimum:
-    """A smallest set that is enough, whether there is no other one, and what follows without each of its facts."""
+    """A smallest sufficient set of facts, whether it is unique, and the violation without each fact."""
 
     facts: Facts
     is_unique: bool
     dropped: tuple[Dropped, ...]
     questions: int
-    """Continuations that Z3 was asked for."""
+    """The number of Z3 searches for a continuation."""
 
 
 @dataclass
 class Holder:
-    """A past with its continuations of at most `sends` more sends. `deadline` is a time of `time.monotonic()`.
+    """The search for the facts that a cut's holder needs, over continuations with at most `sends` more sends.
 
-    What it is asked raises Undecided where Z3 gives no answer, TimeIsUp after the deadline.
+    `deadline` is a `time.monotonic()` value. Methods raise DeadlineExceeded after it, and Undecided on `unknown`.
     """
 
     cut: Cut
@@ -63,8 +61,8 @@ class Holder:
         self._questions = 0
 
     def violating(self, facts: Facts, *, twin: bool = False, shortest: bool = False) -> tuple[Move, ...] | None:
-        """A continuation against causal order where the holder has these facts, or None. Raises AssertionError where
-        Z3 and the observer disagree."""
+        """Return a continuation that violates causal order if the holder has these facts, or None. Raises
+        AssertionError if Z3 and the observer disagree."""
         self._questions += 1
         found = self._continuations.violating(facts, twin=twin, shortest=shortest)
         if found is None:
@@ -76,7 +74,7 @@ class Holder:
         return found.moves
 
     def optimum(self) -> Optimum:
-        """The smallest sets of facts that are enough."""
+        """Return a smallest sufficient set of facts, with the evidence for each fact."""
         optimizer = z3.Optimize()
         chosen = {fact: z3.Bool(str(fact)) for fact in self.cut.possible}
         optimizer.minimize(z3.Sum([z3.If(bit, 1, 0) for bit in chosen.values()]) if chosen else z3.IntVal(0))
@@ -90,7 +88,7 @@ class Holder:
         return Optimum(smallest, other is None, dropped, self._questions)
 
     def _smallest(self, optimizer: z3.Optimize, chosen: dict[Fact, z3.BoolRef]) -> Facts | None:
-        """The smallest set that the optimizer allows and that is enough; None if there is none."""
+        """Return the smallest sufficient set that the optimizer's constraints allow, or None."""
         while has_model(optimizer, self.deadline):
             model = optimizer.model()
             facts = frozenset(fact for fact, bit in chosen.items() if z3.is_true(model.eval(bit)))
@@ -101,7 +99,7 @@ class Holder:
         return None
 
     def _stops(self, continuation: Iterable[Move], facts: Facts) -> list[Fact]:
-        """The facts that, added to these, stop the continuation before it goes wrong."""
+        """Return the facts each of which, added to `facts`, blocks the continuation before its violation."""
         moves = tuple(continuation)
         more = [fact for fact in self.cut.possible if fact not in facts]
         return [fact for fact in more if Observer(self.cut, facts | {fact}).violates(moves) is None]
@@ -115,8 +113,8 @@ class Holder:
 
 
 def is_twin(cut: Cut, twin: Cut, facts: Facts, moves: Iterable[Move]) -> bool:
-    """Whether `facts` are required of the holder in the twin, nobody who acts and no copy that is received has other
-    facts in it, nor other destinations, and all of the continuation is right there."""
+    """Return whether `twin` requires exactly `facts` of the holder, gives all acting processes and received copies the
+    same facts and destinations as `cut`, and lets the continuation run without a violation."""
     moves = tuple(moves)
     acting = {move.process for move in moves} - ({cut.at} if cut.copy is None else set())
     received = {(m.taken, m.process) for m in moves if m.taken in cut.sent}

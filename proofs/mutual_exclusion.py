@@ -1,8 +1,7 @@
-"""Sends under mutual exclusion by a token: what serialised broadcast and serialised multicast have in common.
+"""Z3 model of a token that serialises sends, shared by the proofs of serialised broadcast and serialised multicast.
 
-`time(m)` is the place of m among all messages of the system. What the token carries to a process, or what that process
-keeps of it while it holds the token, is put down under the process: while the token moves, it is that of the process to
-which it moves.
+`time(m)` is the position of m among all messages of the system. The data on the token is indexed by process: by its
+holder or, while the token is in transit, by its next holder.
 """
 
 from __future__ import annotations
@@ -19,15 +18,15 @@ from .pasts import Bool, Message, Process, Relation, m, n, p, q
 from .steps import ALL_STEPS, Action, Steps
 
 time = Function("time", Message, Int)
-"""The first message of the system has 1."""
+"""time(m): the position of m among all messages, from 1."""
 
 TIMES = (("no two messages have the same time", ForAll([m, n], Implies(time(m) == time(n), m == n))),)
 
 
 @dataclass(frozen=True)
 class Token:
-    """holds(p): p has the token; coming(p): it is on its way to p. turn(p): with the token, how many messages are sent.
-    nth(v): the message of that time."""
+    """The token. holds(p): p has it. coming(p): it is in transit to p. turn(p): its count of the messages sent so far.
+    nth(v): the message with time v."""
 
     holds: Relation
     coming: Relation
@@ -35,20 +34,20 @@ class Token:
     nth: Callable[..., z3.ExprRef]
 
     def at(self, p: z3.ExprRef) -> z3.BoolRef:
-        """The token is at p or on its way to p."""
+        """Return the formula: the token is at p or in transit to p."""
         return Or(self.holds(p), self.coming(p))
 
     def initially(self) -> z3.BoolRef:
-        """One process holds the token, and nothing is sent."""
+        """Return the initial condition: at most one process holds the token, and no message is sent."""
         one = ForAll([p, q], Implies(And(self.holds(p), self.holds(q)), p == q))
         return And(one, ForAll([p], And(Not(self.coming(p)), self.turn(p) == 0)))
 
     def takes(self, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-        """i holds the token, and M is the next message of the system."""
+        """Return the formula: i holds the token, and M is the next message of the system."""
         return And(self.holds(i), time(M) == self.turn(i) + 1)
 
     def after_send(self, i: z3.ExprRef, M: z3.ExprRef) -> Token:
-        """The token just after its holder has sent M."""
+        """Return the token after its holder sends M."""
         return replace(
             self,
             turn=lambda p: If(p == i, self.turn(i) + 1, self.turn(p)),
@@ -56,7 +55,7 @@ class Token:
         )
 
     def passed(self, i: z3.ExprRef, j: z3.ExprRef) -> Token:
-        """m1: the token just after i has passed it on to j."""
+        """Return the token after i passes it to j (step m1)."""
         return replace(
             self,
             holds=lambda p: And(self.holds(p), p != i),
@@ -65,11 +64,11 @@ class Token:
         )
 
     def taken(self, j: z3.ExprRef) -> Token:
-        """m2: the token just after j has taken it."""
+        """Return the token after j receives it (step m2)."""
         return replace(self, holds=lambda p: Or(self.holds(p), p == j), coming=lambda p: And(self.coming(p), p != j))
 
     def facts(self, sent: Relation) -> list[tuple[str, z3.BoolRef]]:
-        """There is at most one token, and it has the times of all messages."""
+        """Return the invariant conjuncts: there is at most one token, and it counts all messages."""
         vth = self.nth(v)
         return [
             ("there is one token",
@@ -87,7 +86,7 @@ class Token:
 
 
 def some_token() -> Token:
-    """Any token."""
+    """Return an arbitrary token, made of uninterpreted functions."""
     return Token(
         Function("holds", Process, Bool),
         Function("coming", Process, Bool),

@@ -1,14 +1,13 @@
-"""The theory of causal pasts, for any number of processes and messages, stated once for all algorithms.
+"""The first-order theory of causal pasts, shared by the proofs of all algorithms, and delivery conditions stated in it.
 
-Processes and messages are uninterpreted sorts. Of a message its sender, its destinations and the order of its sender's
-timestamps are given. What happened is told by relations: of a process p, what lies in its past; of a sent message x,
-what lay in the past of its sender just before the send. The latter never changes once x is sent; for a message that is
-not sent it says nothing, so a send may take any message of its sender for which it says what it should.
+Processes and messages are uninterpreted sorts. A message has a fixed sender, destinations and position among its
+sender's messages. `Pasts` records the past of each process. `hb` and the `_before` symbols record the past of a
+message's send. They never change and are unconstrained for unsent messages, so a send picks a message for which they
+fit.
 
-Two functions choose something that exists because pasts are finite, and the steps below compute them, so that no
-argument about finite sets is left to be made on paper: `newest`, the newest message of a sender in a past, and
-`latest`, for a message m and a destination d, a message of the past that is sent to d, is m or follows it, and is not
-covered.
+A send to d covers the messages in its past, for d. Two ghost functions avoid reasoning about finite sets, since the
+steps compute them: `newest` gives a sender's newest message in a past, and `latest` an uncovered message to d that
+equals or follows m.
 """
 
 from __future__ import annotations
@@ -50,14 +49,14 @@ MESSAGES = (
     ("a sender's messages are ordered",
      ForAll([m, n], Implies(sender(m) == sender(n), Or(m == n, before(m, n), before(n, m))))),
 )  # fmt: skip
-"""What is given of messages."""
+"""The axioms about messages: `before` totally orders the messages of each sender."""
 
 
 @dataclass(frozen=True)
 class Pasts:
-    """sent(m); past(p, m): Send(m) is in the past of p; delivered(p, m, d): the delivery of m at d is; covered(p, m,
-    d): a send to d that follows Send(m) is; newest(p, s) and latest(p, m, d) as above. delivered(d, m, d): m is
-    delivered at d."""
+    """The causal pasts of all processes. sent(m): m has been sent. The past of p contains: Send(m) if past(p, m); the
+    delivery of m at d if delivered(p, m, d); a send to d after Send(m) if covered(p, m, d). So delivered(d, m, d) means
+    that d has delivered m."""
 
     sent: Relation
     past: Relation
@@ -67,7 +66,7 @@ class Pasts:
     latest: Callable[..., z3.ExprRef]
 
     def required(self, p: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-        """The Propagation Constraints: p must know that m must still reach d."""
+        """Return the Propagation Constraints: p must hold the fact that m must still reach d."""
         return And(self.past(p, m), dest(m, d), Not(self.delivered(p, m, d)), Not(self.covered(p, m, d)))
 
     def initially(self) -> z3.BoolRef:
@@ -189,12 +188,12 @@ class Pasts:
 
 
 def required_before(x: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-    """The same just before Send(x)."""
+    """Return `Pasts.required` for the sender of x, just before it sends x."""
     return And(hb(m, x), dest(m, d), Not(delivered_before(x, m, d)), Not(covered_before(x, m, d)))
 
 
 def some_pasts() -> Pasts:
-    """Any pasts."""
+    """Return arbitrary pasts, made of uninterpreted functions."""
     return Pasts(
         Function("sent", Message, Bool),
         Function("past", Process, Message, Bool),

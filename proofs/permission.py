@@ -1,7 +1,8 @@
-"""Permission to send and FIFO delivery together imply causal order, for unicasts among any number of processes.
+"""Proof that permission to send and FIFO delivery imply causal order, for unicasts among any number of processes.
 
-The principle is that of Almeida (arXiv 2601.11487), as public summaries state it. This system has no signals and no
-buffers: its guards are the two rules themselves. `permits.py` and `isolated_buffers.py` show that algorithms obey them.
+The principle is Almeida's (arXiv 2601.11487), as public summaries state it. This abstract system has no control
+messages or buffers: its guards are the two rules, `has_permission` and `is_next`. `permits` and `isolated_buffers`
+prove that real algorithms obey them. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ from .steps import ALL_STEPS, Action, Steps
 
 receiver = Function("receiver", Message, Process)
 honest = Function("honest", Process, Bool)
-"""The processes at which order is promised. Nothing is assumed about this set, so it may contain all processes."""
+"""The processes at which order is guaranteed. The set is arbitrary and may contain all processes."""
 UNICASTS = (
     *MESSAGES,
     ("a message has one destination", ForAll([m, d], dest(m, d) == (d == receiver(m)))),
@@ -50,17 +51,17 @@ M = Const("M", Message)
 
 @dataclass(frozen=True)
 class HeldBack:
-    """pasts: the sends and deliveries of the applications. transmitted(m): m has left its sender."""
+    """The state. pasts: the applications' causal pasts. transmitted(m): m has left its sender."""
 
     pasts: Pasts
     transmitted: Relation
 
     def delivered(self, message: z3.ExprRef) -> z3.BoolRef:
-        """The message is delivered."""
+        """Return the formula: the message is delivered at its receiver."""
         return self.pasts.delivered(receiver(message), message, receiver(message))
 
     def pending(self, message: z3.ExprRef) -> z3.BoolRef:
-        """The message is addressed to an honest process and is not delivered."""
+        """Return the formula: the message goes to an honest process and is not yet delivered."""
         return And(honest(receiver(message)), Not(self.delivered(message)))
 
 
@@ -69,43 +70,41 @@ S = HeldBack(some_pasts(), Function("transmitted", Message, Bool))
 
 
 def initial(s: HeldBack) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(s.pasts.initially(), ForAll([m], Not(s.transmitted(m))))
 
 
 def has_permission(s: HeldBack, M: z3.ExprRef) -> z3.BoolRef:
-    """If the sender of M had delivered n before it sent M, then all that the sender of n sent before n is delivered.
-
-    Messages from the receiver of M, and messages to the sender of M, are exempt.
-    """
+    """Return the permission rule: for each n that M's sender delivered before M, all earlier messages of n's sender are
+    delivered. Messages from M's receiver and messages to M's sender are exempt."""
     matters = And(before(m, n), sender(m) != receiver(M), receiver(m) != sender(M))
     return ForAll([m, n], Implies(And(delivered_before(M, n, sender(M)), matters), Not(s.pending(m))))
 
 
 def is_next(s: HeldBack, M: z3.ExprRef) -> z3.BoolRef:
-    """FIFO: M is the oldest undelivered message from its sender to its receiver."""
+    """Return the FIFO rule: M is the oldest undelivered message from its sender to its receiver."""
     earlier = ForAll([m], Implies(And(before(m, M), receiver(m) == receiver(M)), s.delivered(m)))
     return And(Not(s.delivered(M)), earlier)
 
 
 def send(s: HeldBack, M: z3.ExprRef) -> Action:
-    """The application sends M."""
+    """Return the action in which the application sends M."""
     return Action("send", s.pasts.may_send(sender(M), M), replace(s, pasts=s.pasts.after_send(sender(M), M)))
 
 
 def transmit(s: HeldBack, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
-    """M leaves its sender, if `rule` allows it."""
+    """Return the action in which M leaves its sender, guarded by `rule`."""
     guard = And(s.pasts.sent(M), Not(s.transmitted(M)), rule)
     return Action("transmission", guard, replace(s, transmitted=lambda m: Or(m == M, s.transmitted(m))))
 
 
 def deliver(s: HeldBack, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
-    """M is delivered, if `rule` allows it."""
+    """Return the action that delivers M, guarded by `rule`."""
     return Action("delivery", And(s.transmitted(M), rule), replace(s, pasts=s.pasts.after_delivery(receiver(M), M)))
 
 
 def actions(s: HeldBack, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
-    """All that the two rules allow."""
+    """Return all actions that the two rules allow."""
     return (
         send(s, M),
         transmit(s, M, steps("permission", has_permission(s, M), BoolVal(True))),
@@ -114,7 +113,7 @@ def actions(s: HeldBack, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
 
 
 def basic_facts(s: HeldBack) -> Named:
-    """Facts that hold whatever the rules are: the theory of pasts without its parts on covering and choosing."""
+    """Return the conjuncts that hold under any rules: those on pasts, without covering and ghost functions."""
     return [
         *s.pasts.basic_facts(),
         ("a transmitted message is sent", ForAll([m], Implies(s.transmitted(m), s.pasts.sent(m)))),
@@ -123,7 +122,7 @@ def basic_facts(s: HeldBack) -> Named:
 
 
 def invariant(s: HeldBack) -> Named:
-    """Knowledge of a pending message travels at most one hop from its sender."""
+    """Return the invariant: knowledge of a pending message travels at most one hop from its sender."""
     return [
         *basic_facts(s),
         ("a process knows of a pending message only from its sender",
@@ -145,10 +144,10 @@ INDUCTION = InductionByLemmas("permission", S, UNICASTS, initial, invariant, act
 
 
 def obeys_both_rules(algorithm: InductionByLemmas[State], steps: Steps) -> Iterable[Condition]:
-    """The algorithm transmits only with permission and delivers only in FIFO order.
+    """Yield the conditions that an algorithm transmits only with permission and delivers in FIFO order.
 
-    Its actions must change `pasts` and `transmitted` only through `send`, `transmit` and `deliver` of this module.
-    Each of its runs is then a run of this system.
+    Its actions must change `pasts` and `transmitted` only through this module's `send`, `transmit` and `deliver`. Each
+    of its runs is then a run of this system.
     """
     s = algorithm.state
     guards = {action.name: (*algorithm.hypotheses, action.guard) for action in algorithm.actions(s, steps)}

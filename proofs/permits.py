@@ -1,8 +1,8 @@
-"""Hybrid buffering and Cykas obey the rules of `permission.py`, for any number of processes.
+"""Proof that hybrid buffering and Cykas obey the two rules of `permission`, and so preserve causal order.
 
-Both are taken in the form of models/README.md, and differ here only in the permits that a transmission waits for.
-A packet that was sent once may be received at any later time, any number of times, or never. That covers reordering,
-loss, duplication, retransmission and forgotten permits.
+The number of processes is arbitrary. Both follow the pseudo-code in models/README.md, and differ here only in the
+permits that a transmission waits for. A packet may be received at any later time, any number of times, or never. This
+covers reordering, loss, duplication, retransmission and forgotten permits.
 """
 
 from __future__ import annotations
@@ -32,8 +32,9 @@ NUMBERED = (
 
 @dataclass(frozen=True)
 class Permits(HeldBack):
-    """ls(p, d), ld(p, s), predecessor(m): as in the pseudo-code. needs(m): m needs a permit (it is eager). acked(m):
-    its sender has its acknowledgement. granted(m): its permit is sent. permitted(m): its receiver has that permit."""
+    """The state. ls(p, d), ld(p, s): the last number that p sent to d, and delivered from s. predecessor(m): ls at m's
+    send. needs(m): m needs a permit. acked(m): m is acknowledged. granted(m), permitted(m): its permit is sent, and
+    received."""
 
     ls: Number
     ld: Number
@@ -55,34 +56,34 @@ S = Permits(
 
 
 def also(action: Action, **changes: Any) -> Action:
-    """The action with further changes to the state."""
+    """Return the action with further changes to its next state."""
     return replace(action, after=replace(action.after, **changes))
 
 
 def adding(relation: Relation, M: z3.ExprRef) -> Relation:
-    """The set `relation` with M added."""
+    """Return the set `relation` with M added."""
     return lambda m: Or(m == M, relation(m))
 
 
 def setting(table: Number, owner: z3.ExprRef, other: z3.ExprRef, value: z3.ExprRef) -> Number:
-    """The table after `owner` has set its entry for `other`."""
+    """Return the table with the entry (owner, other) set to `value`."""
     return lambda p, q: If(And(p == owner, q == other), value, table(p, q))
 
 
 def initial(s: Permits) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     no_signals = ForAll([m], Not(Or(s.acked(m), s.granted(m), s.permitted(m))))
     return And(permission.initial(s), no_signals, ForAll([p, q], And(s.ls(p, q) == 0, s.ld(p, q) == 0)))
 
 
 def earlier_are_acked(s: Permits, M: z3.ExprRef) -> z3.BoolRef:
-    """U has no message that is older than M."""
+    """Return the formula: all earlier messages of M's sender are acknowledged."""
     return ForAll([k], Implies(before(k, M), s.acked(k)))
 
 
 @dataclass(frozen=True)
 class Algorithm:
-    """The labels of an algorithm's steps, and `waits_for(s, M, n)`: M is not transmitted while n lacks its permit."""
+    """An algorithm's step labels, and its rule waits_for(s, M, n): M is held back while n lacks its permit."""
 
     wait: str
     flag: str
@@ -92,11 +93,11 @@ class Algorithm:
 
     @property
     def labels(self) -> tuple[str, ...]:
-        """The steps that the proof needs."""
+        """The labels of the steps that the proof needs."""
         return self.wait, self.flag, self.fifo, self.permit
 
     def actions(self, s: Permits, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
-        """All that can happen to message M."""
+        """Return all actions on the message M."""
         i, j, true = sender(M), receiver(M), BoolVal(True)
         is_head = ForAll([m], Implies(before(m, M), s.transmitted(m)))
         has_permits = ForAll([n], Implies(And(self.waits_for(s, M, n), s.needs(n)), s.permitted(n)))
@@ -116,13 +117,13 @@ class Algorithm:
 
 
 HYBRID = Algorithm("h3", "h4", "r3", "a3", lambda s, M, n: delivered_before(M, n, sender(M)))
-"""A message waits for the permits of the messages delivered before its send."""
+"""Hybrid buffering: a message waits for the permits of the messages delivered before its send."""
 CYKAS = Algorithm("e1", "e2", "e5", "e4", lambda s, M, n: s.pasts.delivered(sender(M), n, sender(M)))
-"""A message waits for the permits of all messages delivered so far."""
+"""Cykas: a message waits for the permits of all messages delivered so far."""
 
 
 def invariant(s: Permits) -> Named:
-    """What the numbers and the signals mean."""
+    """Return the inductive invariant about message numbers, acknowledgements and permits."""
     sent = s.pasts.sent
     return [
         *permission.basic_facts(s),

@@ -1,4 +1,4 @@
-"""Deciding claims: every condition with every seed, every witness once; what several claims rest on is decided once."""
+"""Prove theorems with Z3: each condition with every seed, and each non-vacuity check once. Results are cached."""
 
 from __future__ import annotations
 
@@ -17,10 +17,11 @@ from .steps import ALL_STEPS
 
 @dataclass(frozen=True)
 class Proof:
-    """What was found of a claim: proved, refuted (false as printed; the repaired statement, if there is one, is proved)
-    or open. `conditions` counts those decided, with every seed; `unproved` names those that are not proved, conditions
-    of a refutation that are not refuted with every seed, and witnesses without a model; `seconds` is the time of its
-    own conditions and of what it rests on, each counted once in a run."""
+    """The result for a theorem: proved, refuted (false as printed, with any repaired statement proved) or open.
+
+    `conditions` counts the conditions decided. `unproved` names those that lack the expected verdict with some seed,
+    and the failed non-vacuity checks. `seconds` is the time taken, without conditions already decided in this session.
+    """
 
     claim: Claim
     verdict: str
@@ -31,20 +32,20 @@ class Proof:
 
 @dataclass
 class Prover:
-    """Decides claims with these seeds. `on_condition` is told the name of each condition before it is decided."""
+    """Proves theorems with these seeds. It calls `on_condition` with each condition's name before deciding it."""
 
     seeds: Sequence[int] = SEEDS
     seconds: float = SECONDS
     on_condition: Callable[[str], None] = lambda name: None
     decided: list[tuple[Condition, str]] = field(default_factory=list, init=False)
-    """Each condition so far with its verdict, which is open unless all seeds agree."""
+    """Each condition decided so far, with its verdict, which is open unless all seeds agree."""
     _inductions: dict[str, list[Condition]] = field(default_factory=dict)
     _answers: dict[str, tuple[Answer, ...]] = field(default_factory=dict)
     _seen: dict[str, list[tuple[str, tuple[z3.BoolRef, ...]]]] = field(default_factory=dict)
     _witnesses: dict[str, bool] = field(default_factory=dict)
 
     def prove(self, claim: Claim) -> Proof:
-        """Decide a claim. Ctrl-C raises KeyboardInterrupt, and what was decided is kept for the next call."""
+        """Prove or refute a theorem. Ctrl-C raises KeyboardInterrupt; finished conditions stay cached."""
         with signals_between_questions():
             return self._proved(claim)
 
@@ -62,13 +63,13 @@ class Prover:
         return Proof(claim, verdict, count, tuple(unproved), time.perf_counter() - started)
 
     def _conditions(self, induction: Induction[Any]) -> list[Condition]:
-        """The conditions of an induction, stated once."""
+        """Return the conditions of an induction, building them only once."""
         if induction.name not in self._inductions:
             self._inductions[induction.name] = induction.conditions()
         return self._inductions[induction.name]
 
     def _witnessed(self, claim: Claim) -> Iterator[tuple[str, tuple[z3.BoolRef, ...]]]:
-        """What must have a model: of each induction once."""
+        """Yield the theorem's non-vacuity checks, building those of each induction only once."""
         for one in claim.rests_on:
             if one.name not in self._seen:
                 self._seen[one.name] = one.witnesses()
@@ -76,11 +77,11 @@ class Prover:
         yield from claim.witness()
 
     def _all(self, condition: Condition, verdict: str) -> bool:
-        """Whether the answer is this one with every seed; without a seed there is no answer."""
+        """Return whether every seed gives this verdict. False if there are no seeds."""
         return {answer.verdict for answer in self._decided(condition)} == {verdict}
 
     def _decided(self, condition: Condition) -> tuple[Answer, ...]:
-        """The answers with every seed; conditions of the same name are the same."""
+        """Return the condition's result for each seed. The cache identifies conditions by name."""
         if condition.name not in self._answers:
             self.on_condition(condition.name)
             self._answers[condition.name] = tuple(decide(condition, seed, self.seconds) for seed in self.seeds)

@@ -1,8 +1,8 @@
-"""Prakash-Raynal-Singhal, ICDCS 1996, in the form of models/README.md, as a transition system for any number of
-processes, with the readings of the model's defaults (PRS-1a, PRS-2a, PRS-3a, PRS-4a, X-5a).
+"""The Prakash-Raynal-Singhal (PRS) algorithm (ICDCS 1996) as a Z3 transition system for any number of processes.
 
-CB[d] has one pair for a process: it is a vector of counts, where 0 stands for no pair. d2 has two parts: the delivery
-itself, and the count.
+It uses the default readings PRS-1a to PRS-4a and X-5a. The causal barrier CB[d] holds at most one (sender, number) pair
+per process, so it is modelled as a vector with 0 for no pair. Step d2 has two parts: the delivery and its count. Labels
+such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -37,8 +37,8 @@ LABELS = ("s1", "s2", "s3", "d1", "d2 count", "d3", "d4", "d5", "d6")
 
 @dataclass(frozen=True)
 class PRS:
-    """pasts and senders: what happened; the variable `sent` of p is senders.count(p). DELIV(p, k, l) and CB(p, d, k):
-    those of p. CBM(x, d, k): that of the copies of x."""
+    """The state. senders.count(p) is the variable `sent` of p. DELIV(p, k, l): the last message of k that p knows to be
+    delivered at l. CB(p, d, k): the causal barrier of p. CBM(x, d, k): the one that x carries."""
 
     pasts: Pasts
     senders: Senders
@@ -48,7 +48,7 @@ class PRS:
 
 
 def some_state() -> PRS:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return PRS(
         some_pasts(),
         some_senders(),
@@ -59,18 +59,18 @@ def some_state() -> PRS:
 
 
 def initial(s: PRS) -> z3.BoolRef:
-    """Nothing has happened, all counts are 0, and CB is empty."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     zero = ForAll([p, q, d], And(s.DELIV(p, q, d) == 0, s.CB(p, q, d) == 0))
     return And(s.pasts.initially(), s.senders.initially(), zero)
 
 
 def preceded(CB: Number, M: z3.ExprRef) -> Number:
-    """CB after M: for its destinations, the pair of M replaces all others."""
+    """Return CB after M: for each destination of M, the pair of M replaces all others."""
     return lambda d, a: If(dest(M, d), If(a == sender(M), number(M), 0), CB(d, a))
 
 
 def snd(s: PRS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M to its destinations; s1 gives M its number."""
+    """Return the action in which i sends M. Step s1 gives M its number."""
     before: Number = lambda d, a: s.CB(i, d, a)  # noqa: E731
     CB = steps("s3", preceded(before, M), before)
     after = replace(
@@ -85,17 +85,17 @@ def snd(s: PRS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
 
 def in_transit(s: PRS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
+    """Return the formula: the copy of M to j is sent and not yet delivered."""
     return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
 
 
 def ready(s: PRS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """d1: the pairs of CBM[j] are reached."""
+    """Return the delivery condition d1: j has delivered every message in CBM[j]."""
     return ForAll([a], s.DELIV(j, a, j) >= s.CBM(M, j, a))
 
 
 def rcv(s: PRS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """j receives and delivers M."""
+    """Return the action in which j receives and delivers M."""
     i = sender(M)
 
     def counted(k: z3.ExprRef, l: z3.ExprRef) -> z3.ArithRef:
@@ -127,7 +127,7 @@ def rcv(s: PRS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
 
 def facts(s: PRS) -> list[tuple[str, z3.BoolRef]]:
-    """What CB and DELIV say, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that relate CB and DELIV to the causal pasts."""
     sent, past, delivered, count = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.senders.count
     named, named_x = s.senders.nth(a, s.CB(p, d, a)), s.senders.nth(a, s.CBM(x, d, a))
     copy = And(sent(m), dest(m, d))

@@ -1,5 +1,8 @@
-"""PRS: safety and deliverability, that direct dependencies for each destination suffice, and that they are not optimal
-for broadcast."""
+"""Theorems about Prakash-Raynal-Singhal (see `prs`): it is safe and live, and direct dependencies suffice.
+
+Its causal barrier CB is not optimal for broadcasts. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in
+that state.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,7 @@ ASSUMED = (RELIABLE, "no process sends to itself (PRS-1a)")
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     yield delivered_in_order("PRS: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     here = (*KNOWN, due)
@@ -60,7 +63,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
 
 
 def suffices(steps: Steps) -> Iterable[Condition]:
-    """Every required fact has its pair, in CB and on the copies; every pair is that of a known message to d."""
+    """Yield the conditions that CB and CBM have a pair for each required fact, and only pairs of known messages."""
     yield Condition("PRS: CB misses nothing", (*KNOWN, S.pasts.required(p, m, d)), S.CB(p, d, sender(m)) == number(m))
     required = (S.pasts.sent(x), required_before(x, m, d))
     yield Condition("PRS: CBM misses nothing", (*KNOWN, *required), S.CBM(x, d, sender(m)) == number(m))
@@ -71,7 +74,7 @@ def suffices(steps: Steps) -> Iterable[Condition]:
 
 
 def learned(steps: Steps) -> Iterable[Condition]:
-    """What a copy shows to be delivered at its sender leaves CB with the delivery of the copy."""
+    """Yield the conditions that a delivery prunes from CB the messages that the copy shows to be delivered."""
     delivery = prs.rcv(S, j, M, steps)
     shown, left = S.CBM(M, sender(M), a), delivery.after.CB(j, sender(M), a)
     yield Condition("PRS: what is learned is pruned", (*KNOWN, delivery.guard, shown >= 1), Or(left == 0, left > shown))
@@ -82,7 +85,7 @@ def learned(steps: Steps) -> Iterable[Condition]:
 
 
 def covered_in_broadcast() -> list[Condition]:
-    """P2 broadcasts A; P1 delivers it and broadcasts B; P2 delivers B. B covers A for P3, and P2 has both pairs."""
+    """Refute optimality: P2 broadcasts A, P1 replies with B, and P2 keeps A for P3 although B covers it."""
     steps: list[Step[prs.PRS]] = [
         lambda s: prs.snd(s, P2, A), lambda s: prs.rcv(s, P1, A), lambda s: prs.snd(s, P1, B),
         lambda s: prs.rcv(s, P2, B),

@@ -1,9 +1,9 @@
-"""Psync (Peterson, Buchholz, Schlichting, ACM TOCS 7(3), 1989) in the form of models/README.md, as a transition system
-for any number of participants: PS-1a, channels that lose nothing. It keeps causal order, and a copy names at most as
-many messages as there are participants.
+"""Proofs for Psync (Peterson, Buchholz and Schlichting, ACM TOCS 7(3), 1989), for any number of participants.
 
-That a view has a leaf at or above each of its messages is no argument about finite sets: the ghost `above` is one, and
-the steps compute it.
+With reading PS-1a and reliable channels it preserves causal order, and a copy names at most one message per
+participant. A view is a process's graph of known messages. The ghost `above`, which the steps compute, gives a leaf at
+or after each message, so no reasoning about finite sets is needed. Labels such as d1 are steps of the pseudo-code in
+models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ from .witnessed import WitnessedInduction
 LABELS = ("s1", "s2", "d1", "d2")
 
 above_before = Function("above_before", Message, Message, Message)
-"""above_before(x, m): `above` at the sender of x just before its send."""
+"""above_before(x, m): the value of `above` at the sender of x just before it sends x."""
 ln_ = Const("ln_", Message)
 
 
 @dataclass(frozen=True)
 class Psync:
-    """pasts: what happened. G(p, m): m is in the view of p; edge(p, n, m): there n names m. names(x, m): the copies of
-    x do. above(p, m): a leaf of the view of p that is m or follows it."""
+    """The state. G(p, m): m is in the view of p. edge(p, n, m): in that view, n names m as a predecessor. names(x, m):
+    x carries the id of m. above(p, m): a leaf of p's view that equals or follows m."""
 
     pasts: Pasts
     G: Relation
@@ -44,7 +44,7 @@ class Psync:
 
 
 def some_state() -> Psync:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return Psync(
         some_pasts(),
         Function("G", Process, Message, Bool),
@@ -55,17 +55,17 @@ def some_state() -> Psync:
 
 
 def initial(s: Psync) -> z3.BoolRef:
-    """Nothing has happened, and the views are empty."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(s.pasts.initially(), ForAll([p, m], Not(s.G(p, m))))
 
 
 def leaf(s: Psync, p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-    """m is in the view of p, and no message of the view names it."""
+    """Return the formula: m is in the view of p, and no message of the view names it."""
     return And(s.G(p, m), Not(Exists([ln_], And(s.G(p, ln_), s.edge(p, ln_, m)))))
 
 
 def send(s: Psync, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M to all others, with the leaves of its view; M is then the only leaf."""
+    """Return the action in which i broadcasts M with the leaves of its view. M becomes the only leaf."""
     named = lambda m: steps("s1", leaf(s, i, m), BoolVal(False))  # noqa: E731
     after = replace(
         s,
@@ -80,12 +80,12 @@ def send(s: Psync, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Ac
 
 
 def ready(s: Psync, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """d1: all named messages are in the view."""
+    """Return the delivery condition d1: all messages that M names are in the view of j."""
     return ForAll([m], Implies(s.names(M, m), s.G(j, m)))
 
 
 def receive(s: Psync, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """j receives and delivers M; the leaves that M names are leaves no more."""
+    """Return the action in which j delivers M. The messages that M names cease to be leaves."""
 
     def above(m: z3.ExprRef) -> z3.ExprRef:
         return If(Or(m == M, s.names(M, s.above(j, m))), M, s.above(j, m))
@@ -101,7 +101,7 @@ def receive(s: Psync, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) ->
 
 
 def facts(s: Psync) -> list[tuple[str, z3.BoolRef]]:
-    """What views and copies are, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that a view is the causal past and a copy names its leaves."""
     sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
     leaf_above, named_above = s.above(p, m), above_before(x, m)
     return [
@@ -128,7 +128,7 @@ S = some_state()
 
 
 def known_there(s: Psync, action: Action) -> list[tuple[str, z3.BoolRef]]:
-    """What d1 says of a copy that passes it."""
+    """Return the lemmas that a copy passes d1 only if its whole past is in the view."""
     if action.name != "delivery":
         return []
     above, known = above_before(M, m), s.pasts.past
@@ -145,7 +145,7 @@ KNOWN = INDUCTION.hypotheses
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     delivered = S.pasts.delivered
     yield delivered_in_order("Psync: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
@@ -153,7 +153,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
 
 
 def one_of_each(steps: Steps) -> Iterable[Condition]:
-    """Two messages of one sender are not both named: of messages that are named, none happened before another."""
+    """Yield the conditions that a copy names only concurrent messages, and so at most one per sender."""
     named = (*KNOWN, S.pasts.sent(x), S.names(x, m))
     yield Condition("Psync: a named message is a latest one", (*named, hb(n, x)), Not(hb(m, n)))
     yield Condition("Psync: the latest are named", (*KNOWN, S.pasts.sent(x), hb(m, x), Not(S.names(x, m))),
@@ -163,7 +163,7 @@ def one_of_each(steps: Steps) -> Iterable[Condition]:
 
 
 def one_of_every_participant() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """Of two participants, both may be named, so the bound is reached: each sends, one of them delivers, and sends."""
+    """Yield a run that attains the bound: two processes send, and one delivers and then names both."""
     world = World(2, {"a": (1, frozenset({2})), "b": (2, frozenset({1})), "c": (1, frozenset({2}))})
     one, two = world.process(1), world.process(2)
     a, b, c = (world.message(name) for name in world.sends)

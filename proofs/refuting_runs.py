@@ -1,7 +1,7 @@
-"""The runs that refute a statement, read from Z3's model of its negation.
+"""Extract the counterexample run from Z3's model of a refuted condition.
 
-A refutation by a run of few named messages (`concrete_runs`, `gk_runs`) gives the state after each step relations of
-its own, such as `sent@3`. What is new in them says what happened in the step.
+`concrete_runs` and `gk_runs` give the state after each step its own relations, such as `sent@3`. The tuples that are
+new in them identify the step's event.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from .conditions import decide
 
 @dataclass(frozen=True)
 class Step:
-    """A send of `message` to `dests`, the delivery of `message` at `process`, or neither: an internal event.
-    `depends_on` counts events of the process, where the order is semantic."""
+    """An event of a counterexample: a send of `message` to `dests`, its delivery at `process`, or an internal event.
+    Under semantic order, `depends_on` is the number of the process's event that it depends on."""
 
     kind: str
     """send | delivery | internal."""
@@ -31,15 +31,15 @@ class Step:
 
 
 def refuting_run(refutation: Refutation) -> tuple[Step, ...] | None:
-    """The run that Z3 finds for the first condition of a refutation; None where its model is not such a run, but a
-    state, or a run whose states have no names or which has steps that are no events."""
+    """Return the run that Z3 finds for a refutation's first condition. Return None if the model is a single state, has
+    no per-step relations, or has steps that are not events."""
     condition = next(iter(refutation.conditions()))
     model = decide(condition).model
     return None if model is None else _Model(model).run()
 
 
 class _Model:
-    """A model of the formulas of a run."""
+    """Reads the events of a run from a Z3 model."""
 
     def __init__(self, model: z3.ModelRef) -> None:
         self.model = model
@@ -49,7 +49,7 @@ class _Model:
         self.named = {str(sort): [c for c in constants if str(c.sort()) == sort] for sort in ("Message", "Event")}
 
     def run(self) -> tuple[Step, ...] | None:
-        """What happens in each step."""
+        """Return the event of each step, or None if some step does not add exactly one."""
         happens = self._sent_or_delivered if "sent@1" in self.functions else self._happened
         if not {"sent@1", "happened@1"} & set(self.functions):
             return None
@@ -66,7 +66,7 @@ class _Model:
         return tuple(steps)
 
     def _sent_or_delivered(self, number: int) -> Iterator[Step]:
-        """All sends and deliveries of the first steps."""
+        """Yield all sends and deliveries of the first `number` steps."""
         for message in self.named["Message"]:
             name = message.decl().name()
             if self.holds(f"sent@{number}", message):
@@ -76,7 +76,7 @@ class _Model:
                     yield Step("delivery", d, name)
 
     def _happened(self, number: int) -> Iterator[Step]:
-        """All events of the first steps; a message has the name of its send."""
+        """Yield all events of the first `number` steps. A message is named after its send event."""
         for event in self.named["Event"]:
             if not self.holds(f"happened@{number}", event):
                 continue
@@ -91,18 +91,18 @@ class _Model:
                 yield Step("internal", process, depends_on=depends_on)
 
     def value(self, name: str, *arguments: z3.ExprRef) -> Any:
-        """The value of a function of the model."""
+        """Return the value of the named function in the model."""
         return self.model.eval(self.functions[name](*arguments), model_completion=True)
 
     def holds(self, name: str, *arguments: z3.ExprRef) -> bool:
-        """Whether a relation holds; one that the model leaves out is free, and taken to be false."""
+        """Return whether the named relation holds. A relation that the model omits counts as false."""
         return name in self.functions and z3.is_true(self.value(name, *arguments))
 
     def process(self, name: str, of: z3.ExprRef) -> int:
-        """The number of the process that is the value of a function."""
+        """Return the number of the process that the named function gives for `of`."""
         value = self.value(name, of)
         return next(number for number, constant in self.processes.items() if z3.eq(self.model.eval(constant), value))
 
     def addressed(self, name: str, message: z3.ExprRef) -> frozenset[int]:
-        """The destinations of a message."""
+        """Return the destinations of a message."""
         return frozenset(number for number, process in self.processes.items() if self.holds(name, message, process))

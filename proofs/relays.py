@@ -1,4 +1,4 @@
-"""Messages that pass other processes on their way: steps in which a process may be one of the destinations or not."""
+"""A conditional update of causal pasts, for relays that forward a message and may also be among its destinations."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .pasts import Pasts
 
 
 def either(condition: z3.BoolRef, one: Pasts, other: Pasts) -> Pasts:
-    """`one` if the condition holds, else `other`."""
+    """Return the pasts `one` if the condition holds, and `other` otherwise."""
     return Pasts(
         sent=lambda m: If(condition, one.sent(m), other.sent(m)),
         past=lambda p, m: If(condition, one.past(p, m), other.past(p, m)),

@@ -1,7 +1,8 @@
-"""Raynal-Schiper-Toueg, IPL 39, 1991, in the form of models/README.md, as a transition system for any number of
-processes, with the readings of the model's defaults (RST-1a, RST-2a, RST-3a, RST-4a, RST-5a, RST-6a, GK-19b, X-5a).
+"""The Raynal-Schiper-Toueg (RST) matrix algorithm (IPL 39, 1991) as a Z3 transition system for any number of processes.
 
-d2 is the delivery itself. The other readings of RST-1 and RST-2 are arguments of `rcv`.
+It uses the default readings RST-1a to RST-6a, GK-19b and X-5a; `rcv` takes other readings of RST-1 and RST-2 as
+arguments. Step d2 is the delivery itself. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts`
+defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -20,8 +21,8 @@ LABELS = ("s1", "s2", "d1", "d3", "d4", "d5")
 
 @dataclass(frozen=True)
 class RST:
-    """pasts and channels: what happened. SENT(p, a, d) and DELIV(p, a): those of p. ST(x, a, d): that of the copies of
-    x."""
+    """The state. SENT(p, a, d): the messages from a to d that p knows of. DELIV(p, a): the messages of a that p has
+    delivered. ST(x, a, d): the matrix that x carries. `pasts` and `channels` are ghosts."""
 
     pasts: Pasts
     channels: Channels
@@ -31,7 +32,7 @@ class RST:
 
 
 def some_state() -> RST:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return RST(
         some_pasts(),
         some_channels(),
@@ -42,7 +43,7 @@ def some_state() -> RST:
 
 
 def initial(s: RST) -> z3.BoolRef:
-    """Nothing has happened, and all counters are 0."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(
         s.pasts.initially(),
         s.channels.initially(),
@@ -51,12 +52,12 @@ def initial(s: RST) -> z3.BoolRef:
 
 
 def plus_one(counter: z3.ArithRef, condition: z3.BoolRef) -> z3.ArithRef:
-    """The counter, incremented where the condition holds."""
+    """Return the counter, incremented if the condition holds."""
     return If(condition, counter + 1, counter)
 
 
 def snd(s: RST, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M to its destinations."""
+    """Return the action in which i sends M to its destinations."""
 
     def SENT(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
         return steps("s2", plus_one(s.SENT(i, a, d), And(a == i, dest(M, d))), s.SENT(i, a, d))
@@ -72,19 +73,19 @@ def snd(s: RST, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
 
 def in_transit(s: RST, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
+    """Return the formula: the copy of M to j is sent and not yet delivered."""
     return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
 
 
 def ready(s: RST, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """d1: as many messages of each process are delivered as ST says were sent to j."""
+    """Return d1: j has delivered as many messages of each process as ST says were sent to j."""
     return ForAll([a], s.DELIV(j, a) >= s.ST(M, a, j))
 
 
 def rcv(
     s: RST, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, recorded: str = "a", order: str = "a"
 ) -> Action:
-    """j receives and delivers M; `recorded` and `order` are the letters of RST-1 (a or b) and RST-2."""
+    """Return the action in which j delivers M. `recorded` and `order` are the letters of RST-1 and RST-2."""
     i = sender(M)
 
     def counted(matrix: Number, a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
@@ -118,7 +119,7 @@ def rcv(
 
 
 def facts(s: RST) -> list[tuple[str, z3.BoolRef]]:
-    """What the counters count, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that relate the counters to the causal pasts."""
     sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
     copy = And(sent(m), dest(m, d))
     return [

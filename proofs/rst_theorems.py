@@ -1,4 +1,8 @@
-"""RST: safety and deliverability, exactness of its counters, and what its broken readings violate."""
+"""Theorems about Raynal-Schiper-Toueg (see `rst`): it is safe and live, and its counters are exact.
+
+Three other readings of its steps violate causal order. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in
+that state.
+"""
 
 from __future__ import annotations
 
@@ -42,11 +46,11 @@ COUNTERS = (
     "DELIV counts messages sent",
     "the first DELIV[a] messages of a are delivered",
 )
-"""What is needed to see that what is due is ready."""
+"""The conjuncts needed to prove that a copy is ready once its predecessors are delivered."""
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     delivered = S.pasts.delivered
     yield delivered_in_order("RST: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
@@ -69,7 +73,7 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
 
 
 def exact(steps: Steps) -> Iterable[Condition]:
-    """The counters are those of the known messages of each channel."""
+    """Yield the conditions that the counters count exactly the known messages of each channel."""
     copy = And(S.pasts.sent(m), dest(m, d))
     known = S.pasts.past(p, m) == (index(m, d) <= S.SENT(p, sender(m), d))
     yield Condition("RST: SENT", (*KNOWN, copy), known)
@@ -78,31 +82,31 @@ def exact(steps: Steps) -> Iterable[Condition]:
 
 
 def same(steps: Steps) -> Iterable[Condition]:
-    """Maximum first, then the increments: the same matrix, since a message that j has not delivered is not counted."""
+    """Yield the condition that the maximum and the increments commute: an undelivered message is uncounted."""
     one, other = rst.rcv(S, j, M, steps), rst.rcv(S, j, M, steps, order="c")
     yield Condition("RST-2: a and c", (*KNOWN, one.guard), one.after.SENT(p, a, d) == other.after.SENT(p, a, d))
 
 
 def sends(process: z3.ExprRef, message: z3.ExprRef) -> Step[rst.RST]:
-    """The send of a message."""
+    """Return the step in which `process` sends `message`."""
     return lambda s: rst.snd(s, process, message)
 
 
 def delivers(process: z3.ExprRef, message: z3.ExprRef, steps: Steps = ALL_STEPS, **readings: str) -> Step[rst.RST]:
-    """The delivery of a message."""
+    """Return the step in which `process` delivers `message`."""
     return lambda s: rst.rcv(s, process, message, steps, **readings)
 
 
 def claim(id: str, statement: str, conditions: Callable[[Steps], Iterable[Condition]], **more: object) -> Claim:
-    """A claim of RST that rests on the invariant."""
+    """Return a theorem about this paper that depends on the main invariant."""
     source = "Raynal, Schiper, Toueg 1991, in the form of models/README.md"
     return Claim(id, source, statement, (INDUCTION,), conditions, assumptions=ASSUMED, **more)  # type: ignore[arg-type]
 
 
 TO_ALL = world_of(A=(3, {1, 2}), B=(1, {2}))
-"""A goes to both others; P1 delivers it, and P2 gets what P1 sends next before A."""
+"""P3 broadcasts A. P1 delivers it and sends B, which overtakes A at P2."""
 TWO = world_of(A=(3, {1}), B=(3, {1, 2}), C=(2, {1}))
-"""P2 does not know of A when it delivers B, whose ST counts A: its own count is one less."""
+"""P2 delivers B without knowing of A, which B's matrix counts, so P2's own count is one too small."""
 
 CLAIMS = (
     claim("C-B-1-RST", "RST: safety and liveness; each channel is FIFO", safe_and_live,

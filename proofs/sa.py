@@ -1,14 +1,13 @@
-"""Sanchez-Alvarez, DISC 2000, Section 3, as a transition system for any number of processes, with the readings of the
-model's defaults (SA-1a, SA-6a, SA-7a, SA-8a, SA-9a, SA-13a); the labels are those of models/README.md.
+"""The Sanchez-Alvarez (SA) algorithm (DISC 2000, Section 3) as a Z3 transition system for any number of processes.
 
-Here a process may send an extra message for any column but its own at any time. The algorithm does so when its matrix
-has too many entries (x1), so what holds here holds for every threshold, every choice of the column, and every moment of
-the check (SA-2 to SA-5, SA-11); the threshold itself is in sa_size.py.
+It uses letter a of the readings SA-1, 6, 7, 8, 9 and 13. An extra message is a control message that lets its sender
+reset a column of its matrix M. Here a process may send one for any other column at any time, so the proofs hold for
+every threshold, choice of column and time of the check (SA-2 to SA-5, SA-11). `sa_size` treats the threshold (x1).
+Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 
-User and extra messages are of one sort. `index(m, d)` is the place of m among all messages of its sender to d. The past
-of a process is that of the application: an extra message belongs to it from its send on, but its delivery adds nothing
-to the past of the process that delivers it (SA-12a). `holder` is a ghost: for a known message m to d that may still be
-undelivered, a message that the matrix counts in column d, and that is m or follows it.
+User and extra messages share one sort, and `index(m, d)` is the position of m in its channel to d. An extra message is
+in its sender's past, but its delivery adds nothing to the receiver's past (SA-12a). The ghost `holder` maps a known,
+possibly undelivered message m to d to a message that equals or follows m and that column d counts.
 """
 
 from __future__ import annotations
@@ -30,15 +29,15 @@ LABELS = (
 
 b = z3.Const("b", Process)
 user = Function("user", Message, Bool)
-"""user(m): m is a message of the application; else it is an extra message, which has one destination."""
+"""user(m): m is an application message. Otherwise it is an extra message, with one destination."""
 holder_before = Function("holder_before", Message, Message, Process, Message)
-"""holder_before(x, m, d): what `holder` is at the sender of x just before it sends x."""
+"""holder_before(x, m, d): the value of `holder` at the sender of x just before it sends x."""
 
 
 @dataclass(frozen=True)
 class SA:
-    """sent(m); past(p, m); delivered(d, m): m is delivered at d; count(a, d): messages of a to d sent so far;
-    nth(a, d, v): the v-th of them; holder as above. M(p, a, b), DELIV(p, a): those of p. Mm(x, a, b): that of x."""
+    """The state. Ghosts: sent, past, delivered(d, m), holder, and count(a, d) and nth(a, d, v) for the channel from a
+    to d. M(p, a, b), DELIV(p, a): the matrix and delivery counts of p. Mm(x, a, b): the matrix that x carries."""
 
     sent: Relation
     past: Relation
@@ -52,7 +51,7 @@ class SA:
 
 
 def some_state(name: str = "") -> SA:
-    """Any state; another one for each name."""
+    """Return an arbitrary state. Different values of `name` give independent states."""
     return SA(
         Function("sent" + name, Message, Bool),
         Function("past" + name, Process, Message, Bool),
@@ -67,7 +66,7 @@ def some_state(name: str = "") -> SA:
 
 
 def initial(s: SA) -> z3.BoolRef:
-    """Nothing has happened, and all counts are 0."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(
         ForAll([m], Not(s.sent(m))),
         ForAll([p, m], Not(Or(s.past(p, m), s.delivered(p, m)))),
@@ -77,12 +76,12 @@ def initial(s: SA) -> z3.BoolRef:
 
 
 def satisfied(s: SA, M: Number, b: z3.ExprRef) -> z3.BoolRef:
-    """The constraints of a matrix M[a][b] at b: b has delivered the first M[a][b] messages of each a."""
+    """Return the formula: b has delivered the first M[a][b] messages of each process a."""
     return ForAll([a], s.DELIV(b, a) >= M(a, b))
 
 
 def may_send(s: SA, i: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
-    """x is the next message of i, to others, and its own past is that of i now."""
+    """Return the guard of a send: x is i's next message, goes to others, and has i's current past."""
     return And(
         Not(s.sent(x)),
         sender(x) == i,
@@ -94,7 +93,7 @@ def may_send(s: SA, i: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
 
 
 def sent_by(s: SA, i: z3.ExprRef, x: z3.ExprRef, reset: str, count: str, carried: Number, steps: Steps) -> SA:
-    """The state after i has sent x, which carries `carried`; the columns of its destinations become the count of x."""
+    """Return the state after i sends x with the matrix `carried`. Its destinations' columns count only x."""
 
     def M(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
         old = steps(reset, If(And(dest(x, d), a != i), 0, s.M(i, a, d)), s.M(i, a, d))
@@ -113,7 +112,7 @@ def sent_by(s: SA, i: z3.ExprRef, x: z3.ExprRef, reset: str, count: str, carried
 
 
 def snd(s: SA, i: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """User Send: i sends x."""
+    """Return the action User Send: i sends x."""
     after = sent_by(
         s, i, x, "u2 reset", "u2 count", lambda a, d: steps("u1", s.M(i, a, d), z3.IntVal(0)), steps
     )  # fmt: skip
@@ -121,7 +120,7 @@ def snd(s: SA, i: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
 
 
 def xsnd(s: SA, i: z3.ExprRef, x: z3.ExprRef, e: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """Extra Send: i sends x to e, with column e only."""
+    """Return the action Extra Send: i sends x to e, carrying only column e."""
     after = sent_by(
         s, i, x, "x2 reset", "x2 count",
         lambda a, d: steps("x2", If(d == e, s.M(i, a, d), 0), z3.IntVal(0)), steps,
@@ -131,17 +130,17 @@ def xsnd(s: SA, i: z3.ExprRef, x: z3.ExprRef, e: z3.ExprRef, steps: Steps = ALL_
 
 
 def in_transit(s: SA, j: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
-    """The copy of x to j is in transit."""
+    """Return the formula: the copy of x to j is sent and not yet delivered."""
     return And(s.sent(x), dest(x, j), Not(s.delivered(j, x)))
 
 
 def ready(s: SA, j: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
-    """d1, and x3: the column of j on the copy is satisfied."""
+    """Return the delivery condition of d1 and x3: column j of the copy's matrix is satisfied."""
     return satisfied(s, lambda a, b: s.Mm(x, a, b), j)
 
 
 def delivered_at(s: SA, j: z3.ExprRef, x: z3.ExprRef, count: str, steps: Steps) -> SA:
-    """The state after j has delivered x, but for what it learns."""
+    """Return the state after j delivers and counts x, without merging its past or matrix."""
     return replace(
         s,
         delivered=lambda d, m: Or(s.delivered(d, m), And(d == j, m == x)),
@@ -152,7 +151,7 @@ def delivered_at(s: SA, j: z3.ExprRef, x: z3.ExprRef, count: str, steps: Steps) 
 
 
 def rcv(s: SA, j: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """User Receive: j delivers x."""
+    """Return the action User Receive: j delivers x."""
     i = sender(x)
 
     def Mm(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
@@ -178,13 +177,13 @@ def rcv(s: SA, j: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
 
 
 def xrcv(s: SA, j: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """Extra Receive: j delivers x, and learns nothing."""
+    """Return the action Extra Receive: j delivers x and learns nothing from it."""
     guard = And(in_transit(s, j, x), Not(user(x)), steps("x3", ready(s, j, x), BoolVal(True)))
     return Action("extra delivery", guard, delivered_at(s, j, x, "x3 count", steps))
 
 
 def facts_of_messages(s: SA) -> list[tuple[str, z3.BoolRef]]:
-    """What is true of pasts and of channels."""
+    """Return the invariant conjuncts about causal pasts and channels."""
     kth = s.nth(a, d, v)
     return [
         ("what is known is sent", ForAll([p, m], Implies(s.past(p, m), s.sent(m)))),
@@ -211,12 +210,12 @@ def facts_of_messages(s: SA) -> list[tuple[str, z3.BoolRef]]:
 
 
 def held(count: z3.ArithRef, h: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-    """h is counted in column d of its sender, and is m or follows it."""
+    """Return the formula: h goes to d, is within `count`, and equals or follows m."""
     return And(dest(h, d), Or(h == m, hb(m, h)), index(h, d) <= count)
 
 
 def facts(s: SA) -> list[tuple[str, z3.BoolRef]]:
-    """What M, DELIV and Mm are, on top of those; inductive together with them."""
+    """Return the invariant conjuncts about M, DELIV and Mm."""
     h, g = s.holder(p, m, d), holder_before(x, m, d)
     carries = And(s.sent(x), Or(user(x), dest(x, d)))
     return [
@@ -251,10 +250,10 @@ def facts(s: SA) -> list[tuple[str, z3.BoolRef]]:
 
 
 def causal_order(s: SA) -> z3.BoolRef:
-    """Of all messages, user and extra."""
+    """Return the formula for causal order over all messages, user and extra."""
     return ForAll([m, n, d], Implies(And(s.delivered(d, n), hb(m, n), dest(m, d)), s.delivered(d, m)))
 
 
 def invariant(s: SA) -> list[tuple[str, z3.BoolRef]]:
-    """All facts."""
+    """Return the inductive invariant: `facts_of_messages` and `facts`."""
     return [*facts_of_messages(s), *facts(s)]

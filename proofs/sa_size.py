@@ -1,11 +1,10 @@
-"""SA, Section 3: the threshold, and how many entries a matrix has, stored and carried.
+"""Size bounds for Sanchez-Alvarez (SA), Section 3: the threshold K limits the non-zero entries of every matrix.
 
-Processes are numbered from 1 to n, and the non-zero entries of a matrix are summed up in this order: `entries(t, d)` of
-the first t rows of column d, and `total(t)` of the first t columns. Statements about sums are proved by induction over
-t, which here is one condition for 0 and one for the step from t to t + 1.
+Processes are numbered 1 to n. `entries(t, d)` counts the non-zero entries in the first t rows of column d, and
+`total(t)` those in the first t columns. Statements about these sums are proved by induction on t.
 
-One pass of the threshold (x1, x2) replaces the fullest column but the own one by one entry. SA-3b repeats it while
-there are more than K entries and a column has two; SA-3a does not repeat it.
+One pass of the threshold (steps x1, x2) replaces the fullest column, other than the process's own, by one entry.
+Reading SA-3b repeats this while there are more than K entries and some column has two; SA-3a does not repeat it.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from .sa_theorems import COUNTED, INDUCTION, KNOWN, NO_SELF, RELIABLE, S, action
 from .steps import Steps
 
 SCRIPT = Path(__file__).parent / "scripts" / "extra_messages.txt"
-"""The sends of a run in which one extra message is not enough."""
+"""The scenario file of a run in which one extra message is not enough."""
 
 n, t, K = Ints("n t K")
 
@@ -36,19 +35,19 @@ NUMBERED = (
     ForAll([p], And(place(p) >= 1, place(p) <= n, at(place(p)) == p)),
     Implies(And(t >= 0, t < n), place(at(t + 1)) == t + 1),
 )
-"""n processes; the last line is that for which it is used."""
+"""Axioms that number the processes 1 to n. The last is instantiated only at t + 1, where it is needed."""
 
 
 @dataclass(frozen=True)
 class Sums:
-    """A matrix M[a][b], the entries of its first rows of a column, and those of its first columns."""
+    """A matrix M[a][b] with its partial counts of non-zero entries, per column and in total."""
 
     M: Number
     entries: Number
     total: Number
 
     def defined(self) -> tuple[z3.BoolRef, ...]:
-        """Of no rows and columns, and of one more than t."""
+        """Return the recursive definitions of the sums, at 0 and at t + 1."""
         entry = If(self.M(at(t + 1), d) != 0, 1, 0)
         return (
             ForAll([d], self.entries(0, d) == 0),
@@ -59,7 +58,7 @@ class Sums:
 
 
 def sums(M: Number, name: str = "") -> Sums:
-    """The sums of M; `name` tells them from those of other matrices."""
+    """Return the sums of M. `name` distinguishes their symbols from those of other matrices."""
     return Sums(
         M, Function("entries" + name, IntSort(), Process, IntSort()), Function("total" + name, IntSort(), IntSort())
     )
@@ -68,7 +67,7 @@ def sums(M: Number, name: str = "") -> Sums:
 def by_induction(
     name: str, over: Iterable[Sums], known: Iterable[z3.BoolRef], holds: Callable[[z3.ArithRef], z3.BoolRef]
 ) -> Iterator[Condition]:
-    """`holds` of 0, and of t + 1 if it holds of t."""
+    """Yield the base case and the inductive step for `holds`."""
     given = (*NUMBERED, *(formula for one in over for formula in one.defined()), *known)
     yield Condition(f"{name}: none", given, holds(z3.IntVal(0)))
     yield Condition(f"{name}: one more", (*given, t >= 0, t < n, holds(t)), holds(t + 1))
@@ -77,11 +76,11 @@ def by_induction(
 M = sums(Function("M", Process, Process, IntSort()))
 NATURAL = ForAll([p, d], M.M(p, d) >= 0)
 OWN = ForAll([p], M.M(p, i) == 0)
-"""The own column is zero (C-SA-COL)."""
+"""The column of process i itself is zero (proved as C-SA-COL)."""
 
 
 def replaced(steps: Steps) -> Sums:
-    """M after an extra message of i to j."""
+    """Return the sums of M after i sends an extra message to j."""
 
     def after(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
         old = steps("x2 reset", If(And(d == j, a != i), 0, M.M(a, d)), M.M(a, d))
@@ -91,7 +90,7 @@ def replaced(steps: Steps) -> Sums:
 
 
 def column_sizes(steps: Steps) -> Iterator[Condition]:
-    """What is to be known of columns: of any, of the own one, and of the one that is replaced."""
+    """Yield the lemmas about the number of entries in any column, the own one, and the replaced one."""
     after = replaced(steps)
     yield from by_induction(
         "SA SZ: a column has at most n entries", (M,), (),
@@ -114,17 +113,17 @@ def column_sizes(steps: Steps) -> Iterator[Condition]:
 
 
 FEW = ForAll([d], Implies(d != i, M.entries(n, d) < 2))
-"""No column may be replaced: none has two entries."""
+"""No column has two entries, so none can be replaced."""
 
 
 def over(steps: Steps) -> z3.BoolRef:
-    """x1: there are too many entries, and the fullest column has two or more. Left out: never."""
+    """Return the test x1: more than K entries, and some column has two. False if x1 is disabled."""
     return steps("x1", And(M.total(n) > K, Not(FEW)), z3.BoolVal(False))
 
 
 def sizes(steps: Steps) -> Iterator[Condition]:
-    """Repetition ends, with at most K entries if K >= n - 1; steps of a process leave the matrices of others, and
-    copies carry what was stored."""
+    """Yield the conditions that the repetition ends with at most K entries if K >= n - 1, that a step leaves the
+    matrices of other processes unchanged, and that copies carry the stored matrix."""
     yield from column_sizes(steps)
     yield from pigeonhole_but_own(steps)
     after = replaced(steps)
@@ -151,7 +150,7 @@ def sizes(steps: Steps) -> Iterator[Condition]:
 
 
 def pigeonhole_but_own(steps: Steps) -> Iterator[Condition]:
-    """Without a column of two, and without the own column, there are at most n - 1 entries."""
+    """Yield the conditions for at most n - 1 entries if no column has two and the own column is zero."""
     known = (FEW, M.entries(n, i) == 0)
     yield from by_induction(
         "SA SZ: at most n - 1 columns have one", (M,), known, lambda t: M.total(t) <= t - If(place(i) <= t, 1, 0)
@@ -159,7 +158,7 @@ def pigeonhole_but_own(steps: Steps) -> Iterator[Condition]:
 
 
 def pigeonhole(steps: Steps) -> Iterator[Condition]:
-    """Of any matrix."""
+    """Yield the conditions that any matrix with more than n entries has a column with two."""
     few = ForAll([d], M.entries(n, d) < 2)
     yield from by_induction("SA PIG: at most n columns have one", (M,), (few,), lambda t: M.total(t) <= t)
     most = Implies(few, M.total(n) <= n)
@@ -167,14 +166,14 @@ def pigeonhole(steps: Steps) -> Iterator[Condition]:
 
 
 def many() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """Two processes, and three entries."""
+    """Yield the non-vacuity check: a matrix for two processes can have three entries."""
     two = (n == 2, t == 1, *NUMBERED, *M.defined(), ForAll([p], Or(p == at(1), p == at(2))))
     yield "SA PIG: three entries", (*two, M.M(at(1), at(2)) == 1, M.M(at(2), at(2)) == 2, M.M(at(2), at(1)) == 1)
 
 
 def one_extra_message() -> list[Condition]:
-    """SA-3a with n = 4 and K = n + 1: what 1 has after a delivery, with at most K entries stored and carried before it,
-    and one extra message if there are more now."""
+    """Refute SA-3a for n = 4 and K = 5: process 1 merges two matrices of at most K entries, sends one extra message,
+    and still has more than K."""
     processes, limit = range(1, 5), 5
     old, carried, after = (
         {(a, b): Int(f"{name}{a}{b}") for a in processes for b in processes} for name in ("M", "Mm", "M'")

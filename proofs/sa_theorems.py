@@ -1,9 +1,9 @@
-"""SA, Proposition 1, Lemmas 2 and 3, Theorems 4 and 6, Proposition 5, and what the proof of Theorem 6 uses.
+"""Proofs for Sanchez-Alvarez (see `sa`): Propositions 1 and 5, Lemmas 2 and 3, Theorems 4 (safety) and 6 (liveness).
 
-A matrix is a set of constraints, which the deliveries of a later state satisfy or not. "Whenever" and "in the causal
-future" are read so: in every state that is later than the step. A later state is one of the invariant in which DELIV
-and what is sent and delivered have only grown, and in which the copies sent are the same; the conditions "later" show
-that every step leads to such a state.
+A matrix is a set of constraints that the deliveries of a later state may satisfy. The paper's "whenever" and "in the
+causal future" are read as "in every later state". A later state satisfies the invariant, has at least the same sends,
+deliveries and DELIV, and the same sent copies; `steps_are_later` shows that every step leads to one. `S` is an
+arbitrary state, and `HYPOTHESES` is the invariant in that state.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ x, y = Consts("X Y", Message)
 
 
 def actions(s: SA, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
-    """All steps of a process."""
+    """Return the four actions: sending and receiving a user message or an extra message."""
     return (sa.snd(s, i, x, steps), sa.xsnd(s, i, x, e, steps), sa.rcv(s, j, x, steps), sa.xrcv(s, j, x, steps))
 
 
@@ -38,7 +38,7 @@ UNIVERSE = {Process: [i, j], Message: [x, y], Int: [z3.IntVal(1), z3.IntVal(2)]}
 
 
 def small(formulas: tuple[z3.BoolRef, ...]) -> tuple[z3.BoolRef, ...]:
-    """With the processes i and j, and two messages x and y, of which one channel has both at most."""
+    """Ground the formulas over the processes i, j and the messages x, y, with at most two per channel."""
     named = [*functions(S), sender, sa.holder_before]
     elements = [*distinct(UNIVERSE), *(formula for function in named for formula in closed(function, UNIVERSE))]
     few = And(Or(e == i, e == j), ForAll([p, d], S.count(p, d) <= 2))
@@ -55,7 +55,7 @@ COUNTED = "extra messages count in M and DELIV (SA-6a)"
 
 
 def later(before: SA, after: SA) -> z3.BoolRef:
-    """What has happened stays."""
+    """Return the formula: `after` keeps all sends, deliveries and copies of `before`."""
     return And(
         ForAll([m], Implies(before.sent(m), after.sent(m))),
         ForAll([d, m], Implies(before.delivered(d, m), after.delivered(d, m))),
@@ -65,35 +65,35 @@ def later(before: SA, after: SA) -> z3.BoolRef:
 
 
 def later_than(after: SA) -> tuple[z3.BoolRef, ...]:
-    """LATER is a state later than `after`, or that state."""
+    """Return the hypotheses that LATER satisfies the invariant and equals or follows `after`."""
     return (*(formula for _, formula in sa.invariant(LATER)), later(after, LATER))
 
 
 def stored(s: SA, p: z3.ExprRef) -> Number:
-    """M of p."""
+    """Return the matrix M of process p."""
     return lambda a, b: s.M(p, a, b)
 
 
 def carried(s: SA, x: z3.ExprRef) -> Number:
-    """What x carries."""
+    """Return the matrix that x carries."""
     return lambda a, b: s.Mm(x, a, b)
 
 
 def larger_implies_smaller(steps: Steps) -> Iterable[Condition]:
-    """Both at the same DELIV."""
+    """Yield Proposition 1: in any state, a larger matrix's constraints imply a smaller one's."""
     M1, M2 = (Function(name, Process, Process, Int) for name in ("M1", "M2"))
     larger = ForAll([p, d], M1(p, d) >= M2(p, d))
     yield Condition("SA P1", (larger, satisfied(S, M1, b)), satisfied(S, M2, b))
 
 
 def steps_are_later(steps: Steps) -> Iterable[Condition]:
-    """What `later` says is true of a step, so of any number of them."""
+    """Yield the conditions that one step, and so any number of steps, leads to a later state."""
     for action in actions(S, steps):
         yield Condition(f"SA later: {action.name}", (*KNOWN, action.guard), later(S, action.after))
 
 
 def after_implies_before(steps: Steps) -> Iterable[Condition]:
-    """For each step of each process p."""
+    """Yield Lemma 2: a process's constraints after each step imply those before it."""
     yield from steps_are_later(steps)
     for action in actions(S, steps):
         hypotheses = (action.guard, *KNOWN, *later_than(action.after), satisfied(LATER, stored(action.after, p), b))
@@ -101,7 +101,7 @@ def after_implies_before(steps: Steps) -> Iterable[Condition]:
 
 
 def delivered_implies_carried(steps: Steps) -> Iterable[Condition]:
-    """Both halves, and the same of an extra message: what it carries holds from its delivery on (SA-15)."""
+    """Yield both halves of Lemma 3, and that an extra message's constraints hold once delivered (SA-15)."""
     yield from steps_are_later(steps)
     sent, _, delivered, extra = actions(S, steps)
     yield Condition(
@@ -117,8 +117,8 @@ def delivered_implies_carried(steps: Steps) -> Iterable[Condition]:
 
 
 def safety(steps: Steps) -> Iterable[Condition]:
-    """Causal order is a conjunct of the invariant; here it is in the words of the theorem, and as strict as there: when
-    y is delivered, x has been delivered before."""
+    """Yield Theorem 4: the invariant's causal order in the paper's strict form, in which x is delivered in an earlier
+    step than y."""
     of_users = (user(x), user(y), hb(x, y), dest(x, j), dest(y, j))
     yield Condition("SA T4", (*KNOWN, *of_users, S.delivered(j, y)), S.delivered(j, x))
     for action in actions(S, steps)[2:]:
@@ -132,27 +132,27 @@ def safety(steps: Steps) -> Iterable[Condition]:
 
 
 def counts_tell(steps: Steps) -> Iterable[Condition]:
-    """Of all messages, user and extra (SA-16a)."""
+    """Yield Proposition 5 for user and extra messages (SA-16a): those beyond DELIV are undelivered."""
     v = z3.Const("v", Int)
     xth = And(S.sent(x), sender(x) == i, dest(x, j), index(x, j) == v)
     yield Condition("SA P5", (*KNOWN, xth, S.DELIV(j, i) < v), Not(S.delivered(j, x)))
 
 
 def named(v: z3.ArithRef) -> z3.BoolRef:
-    """y is the v-th message of k to j, and was sent before x."""
+    """Return the formula: y is the v-th message from k to j, and happened before x."""
     return And(S.sent(y), sender(y) == k, dest(y, j), index(y, j) == v, hb(y, x))
 
 
 def named_are_sent(steps: Steps) -> Iterable[Condition]:
-    """The v-th message of k to j, for every v that does not exceed what x carries."""
+    """Yield the condition that every message counted by x's matrix was sent before x."""
     v = z3.Const("v", Int)
     names = And(S.sent(x), v >= 1, v <= S.Mm(x, k, j), y == S.nth(k, j, v))
     yield Condition("SA ACC", (*KNOWN, names), named(v))
 
 
 def deliverable(steps: Steps) -> Iterable[Condition]:
-    """What is due is ready, user and extra: the last message that x names of each k to j was sent before x and so is
-    delivered. What happened before is an order, so that there is a first undelivered one."""
+    """Yield Theorem 6: a message is ready once its predecessors are delivered, since these include the last one that it
+    counts of each sender. Happened-before is a strict order, so some undelivered message is minimal."""
     yield from named_are_sent(steps)
     last = S.Mm(x, k, j)
     undelivered = And(S.sent(x), dest(x, j), Not(S.delivered(j, x)))
@@ -168,7 +168,7 @@ def deliverable(steps: Steps) -> Iterable[Condition]:
 
 
 def zero_or_DELIV(steps: Steps) -> Iterable[Condition]:
-    """Of SA it is a conjunct of the invariant; of RST (models/README.md) it holds at first and every step keeps it."""
+    """Yield the conditions that the own column is zero in SA, and equals DELIV in Raynal-Schiper-Toueg (RST)."""
     yield Condition("SA COL", KNOWN, ForAll([p, d], S.M(p, d, p) == 0))
     equal = ForAll([p, d], RST.SENT(p, d, p) == RST.DELIV(p, d))
     sent, delivered = rst.snd(RST, i, x), rst.rcv(RST, j, x)
@@ -180,26 +180,26 @@ def zero_or_DELIV(steps: Steps) -> Iterable[Condition]:
 
 
 def waits_for_extra(steps: Steps) -> Iterable[Condition]:
-    """A user message whose predecessors are delivered waits for extra messages sent before it, and for nothing else:
-    where x asks for more messages of k than are delivered, the last of them is one."""
+    """Yield the condition that a user message whose user predecessors are delivered waits only for earlier extra
+    messages: if x counts more messages of k than are delivered, the last is an extra message."""
     last = And(S.DELIV(j, k) < S.Mm(x, k, j), y == S.nth(k, j, S.Mm(x, k, j)))
     yield Condition("SA DLY", (*delayed(), last), And(Not(user(y)), hb(y, x), sa.in_transit(S, j, y)))
 
 
 def delayed() -> tuple[z3.BoolRef, ...]:
-    """The copy of x to j is in transit, and all user messages to j that happened before x are delivered."""
+    """Return the hypotheses: x is in transit to j, and its user predecessors are delivered there."""
     due = ForAll([m], Implies(And(hb(m, x), dest(m, j), user(m)), S.delivered(j, m)))
     return (*KNOWN, user(x), sa.in_transit(S, j, x), due)
 
 
 def a_delay() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """A user message waits."""
+    """Yield the non-vacuity check that such a user message can have to wait."""
     yield "SA DLY: a message waits", small((*delayed(), Not(sa.ready(S, j, x))))
 
 
 claim = Paper("Sanchez, Alvarez 2000", (INDUCTION,), (RELIABLE, NO_SELF, COUNTED)).claim
 NEEDED = tuple(label for label in sa.LABELS if not label.endswith("reset"))
-"""The resets are needed for the size alone: without them, more is asked for that is delivered already or waited for."""
+"""All steps except the resets, which only reduce the size: the constraints that they drop are implied."""
 
 CLAIMS = (
     Claim("C-SA-P1", "Sanchez, Alvarez 2000, Proposition 1",

@@ -1,13 +1,12 @@
-"""The theory of events and semantic pasts of Gambhire and Kshemkalyani, HiPC 2000, for any number of them.
+"""The first-order theory of events and semantic dependencies of Gambhire and Kshemkalyani (HiPC 2000).
 
-An event is a send, a delivery or an internal event. `dep(f, g)` is the application's choice: f depends on the event g
-of its own process. `sem(e, f)` is the semantic relation, e ->s f; `via(e, f)` names the last event before f on a chain
-of dependencies from e. Of an event that has happened all this never changes; of another it says nothing, so a step may
-take any event of which it says what it should.
+An event is a send, a delivery or an internal event. `dep(f, g)` is the application's choice that f depends on the event
+g of its own process. `sem(e, f)` is the semantic order e ->s f, and `via(e, f)` the last event before f on a chain from
+e. These never change and are unconstrained for future events, so a step picks an event for which they fit.
 
-ECV is computed as vector clocks are, and a fact below says that it counts the events of the causal past; MCV is that of
-Definition 5, read as in GK-10a and GK-9b: deliveries may depend on any events of their process (GK-9a: on none).
-`source(p, q)` is a ghost: an event whose ECV is within MCV of p and has its component q.
+ECV is the usual vector clock, which counts the causal past. MCV (Definition 5; readings GK-10a, GK-9b) bounds a prefix
+MC of it that contains the semantic past; deliveries may depend on any events of their process. The ghost `source(p, q)`
+is an event within MCV of p whose ECV attains component q.
 """
 
 from __future__ import annotations
@@ -28,32 +27,32 @@ e, f, g, x = Consts("e f g x", Event)
 
 proc = Function("proc", Event, Process)
 num = Function("num", Event, Int)
-"""num(e): e is event number num(e) of its process, from 1."""
+"""num(e): the position of e among the events of its process, from 1."""
 to = Function("to", Event, Process, Bool)
-"""to(x, d): x sends a message to d."""
+"""to(x, d): event x sends a message to d."""
 is_send = Function("is_send", Event, Bool)
 is_delivery = Function("is_delivery", Event, Bool)
 of = Function("of", Event, Event)
-"""of(f): the send of the message that is delivered at f."""
+"""of(f): the send event of the message that f delivers."""
 happens_before = Function("happens_before", Event, Event, Bool)
 dep = Function("dep", Event, Event, Bool)
 sem = Function("sem", Event, Event, Bool)
 via = Function("via", Event, Event, Event)
 latest = Function("latest", Event, Event)
 latest_number = Function("latest_number", Event, Int)
-"""The latest event on which f depends locally, and its number; 0 if there is none."""
+"""The latest local event on which f depends, and its number (0 if there is none)."""
 ecv = Function("ecv", Event, Process, Int)
 mcv = Function("mcv", Event, Process, Int)
 source_of = Function("source_of", Event, Process, Event)
-"""ECV, MCV and `source` of the process of f just after f."""
+"""The values of ECV, MCV and `source` at the process of f, just after f."""
 index = Function("index", Event, Process, Int)
-"""index(x, d): the place of the message of x among those of its sender to d."""
+"""index(x, d): the position of x's message among its sender's messages to d."""
 
 
 @dataclass(frozen=True)
 class SemanticPasts:
-    """happened(e); past(p, e): e happened before now at p; ECV(p, q), MCV(p, q), source(p, q) of the last event of p;
-    delivered(d, x): the message of x is delivered at d; count(a, d): how many messages a has sent to d; nth(a, d, v):
+    """The pasts of all processes. past(p, e): e is in the past of p. ECV, MCV and source are those of p's last event.
+    delivered(d, x): d has delivered the message of x. count(a, d): the number of messages from a to d. nth(a, d, v):
     the send of the v-th of them."""
 
     happened: Relation
@@ -67,7 +66,7 @@ class SemanticPasts:
 
 
 def some_pasts() -> SemanticPasts:
-    """Any pasts."""
+    """Return arbitrary pasts, made of uninterpreted functions."""
     return SemanticPasts(
         Function("happened", Event, Bool),
         Function("past_events", Process, Event, Bool),
@@ -81,7 +80,7 @@ def some_pasts() -> SemanticPasts:
 
 
 def initially(s: SemanticPasts) -> z3.BoolRef:
-    """Nothing has happened."""
+    """Return the initial condition: no event has happened."""
     return And(
         ForAll([e], Not(s.happened(e))),
         ForAll([p, e], Not(Or(s.past(p, e), s.delivered(p, e)))),
@@ -90,12 +89,12 @@ def initially(s: SemanticPasts) -> z3.BoolRef:
 
 
 def depends_after(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef) -> z3.BoolRef:
-    """Definition 5.2, by the latest local dependency (Property 1): f depends on an event of i after MCV[i]."""
+    """Return the test of Definition 5.2: f's latest local dependency is after MCV[i] (by Property 1)."""
     return latest_number(f) > s.MCV(i, i)
 
 
 def may_happen(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, after: SemanticPasts) -> z3.BoolRef:
-    """f is the next event of i; `after` are the pasts just after it."""
+    """Return the guard that f is the next event of i and leads to the pasts `after`."""
     direct = Or(dep(f, g), And(is_delivery(f), g == of(f)))
     last = via(e, f)
     return And(
@@ -117,7 +116,7 @@ def may_happen(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, after: SemanticPa
 
 
 def after_local_event(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, sends: bool, steps: Steps) -> SemanticPasts:
-    """The pasts just after the send or internal event f of i."""
+    """Return the pasts after the send or internal event f of i."""
     moved = steps("Definition 5.2", depends_after(s, i, f), z3.BoolVal(False))
 
     def ECV(q: z3.ExprRef) -> z3.ArithRef:
@@ -139,7 +138,7 @@ def after_local_event(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, sends: boo
 
 
 def after_delivery(s: SemanticPasts, j: z3.ExprRef, f: z3.ExprRef, x: z3.ExprRef, steps: Steps) -> SemanticPasts:
-    """The pasts just after f, at which j delivers the message of x."""
+    """Return the pasts after the event f, in which j delivers the message of x."""
 
     def ECV(q: z3.ExprRef) -> z3.ArithRef:
         return larger(If(q == j, s.ECV(j, q) + 1, s.ECV(j, q)), ecv(x, q))
@@ -160,7 +159,7 @@ def after_delivery(s: SemanticPasts, j: z3.ExprRef, f: z3.ExprRef, x: z3.ExprRef
 
 
 def facts_of_pasts(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
-    """What is true of all pasts, by name; inductive."""
+    """Return the named conjuncts that hold of all pasts. Together they are inductive."""
     happened, past, ECV, MCV = s.happened, s.past, s.ECV, s.MCV
     last, kth, top, top_of = via(e, f), s.nth(a, d, v), s.source(p, q), source_of(f, q)
     return [
@@ -226,11 +225,11 @@ def facts_of_pasts(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
 
 
 def kind(f: z3.ExprRef, name: str) -> z3.BoolRef:
-    """f is a send, an internal event or a delivery, by the name of the action; only a send has destinations."""
+    """Return the formula: f is the named kind of event, and has destinations only if it is a send."""
     kinds = And(is_send(f) if name == "send" else Not(is_send(f)), is_delivery(f) == (name == "delivery"))
     return And(kinds, Not(to(f, proc(f))) if name == "send" else ForAll([d], Not(to(f, d))))
 
 
 def semantic_order(s: SemanticPasts) -> z3.BoolRef:
-    """What is delivered at d depends on no undelivered message to d (semantic CO)."""
+    """Return semantic causal order: d delivers a message only after those to d on which it depends."""
     return ForAll([x, f, d], Implies(And(s.delivered(d, f), sem(x, f), to(x, d)), s.delivered(d, x)))

@@ -1,9 +1,9 @@
-"""Schiper-Eggli-Sandoz, LNCS 392, 1989, in the form of models/README.md, as a transition system for any number of
-processes, with the readings of the model's defaults (SES-1a, SES-2a, SES-3a).
+"""The Schiper-Eggli-Sandoz (SES) algorithm (LNCS 392, 1989) as a Z3 transition system for any number of processes.
 
-A vector is a function of processes, and V a relation that says for which destinations there is a pair, with a vector
-for each of them. d2 is the delivery itself. The clock of a process counts its sends, so a clock that has reached
-`number(m)` in the component of m's sender is that of a past with m.
+It uses the default readings SES-1a to SES-3a. V is a set of (destination, vector time) pairs, modelled as a relation
+and a function. A clock counts sends, so it has reached `number(m)` for m's sender exactly if m is in the past. Step d2
+is the delivery itself. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared
+symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -23,8 +23,8 @@ LABELS = ("s1", "s2", "s3", "d1", "d3", "d4", "d5")
 
 @dataclass(frozen=True)
 class SES:
-    """pasts and senders: what happened. T(p, a): the clock of p; has(p, d): V of p has a pair for d; V(p, d, a): its
-    vector. tm(x, a), has_M(x, d), VM(x, d, a): what the copies of x carry."""
+    """The state. T(p, a): the vector clock of p. has(p, d): V of p has a pair for d. V(p, d, a): that pair's vector.
+    tm(x, a), has_M(x, d), VM(x, d, a): the clock and pairs that x carries."""
 
     pasts: Pasts
     senders: Senders
@@ -37,7 +37,7 @@ class SES:
 
 
 def some_state() -> SES:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     return SES(
         some_pasts(),
         some_senders(),
@@ -51,13 +51,13 @@ def some_state() -> SES:
 
 
 def initial(s: SES) -> z3.BoolRef:
-    """Nothing has happened, the clocks are 0, and there are no pairs."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     nothing = And(ForAll([p, a], s.T(p, a) == 0), ForAll([p, d], Not(s.has(p, d))))
     return And(s.pasts.initially(), s.senders.initially(), nothing)
 
 
 def snd(s: SES, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """i sends M to its destinations."""
+    """Return the action in which i sends M to its destinations."""
 
     def T(a: z3.ExprRef) -> z3.ArithRef:
         return steps("s1", If(a == i, s.T(i, a) + 1, s.T(i, a)), s.T(i, a))
@@ -83,12 +83,12 @@ def snd(s: SES, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
 
 def in_transit(s: SES, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """The copy of M to j is in transit."""
+    """Return the formula: the copy of M to j is sent and not yet delivered."""
     return And(s.pasts.sent(M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
 
 
 def ready(s: SES, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-    """d1: VM has no pair for j, or the clock has reached its vector."""
+    """Return the delivery condition d1: VM has no pair for j, or j's clock has reached its vector."""
     return Or(Not(s.has_M(M, j)), ForAll([a], s.VM(M, j, a) <= s.T(j, a)))
 
 
@@ -96,7 +96,7 @@ Pairs = tuple[Callable[[z3.ExprRef], z3.BoolRef], Callable[[z3.ExprRef, z3.ExprR
 
 
 def merged(ours: Pairs, theirs: Pairs) -> Pairs:
-    """All pairs; the maximum where both have one."""
+    """Return the union of two sets of pairs, with the maximum vector where both have a destination."""
 
     def has(d: z3.ExprRef) -> z3.BoolRef:
         return Or(ours[0](d), theirs[0](d))
@@ -109,7 +109,7 @@ def merged(ours: Pairs, theirs: Pairs) -> Pairs:
 
 
 def rcv(s: SES, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """j receives and delivers M."""
+    """Return the action in which j receives and delivers M."""
     ours: Pairs = (lambda d: s.has(j, d), lambda d, a: s.V(j, d, a))
     carried: Pairs = (lambda d: And(s.has_M(M, d), d != j), lambda d, a: s.VM(M, d, a))
     copies: Pairs = (lambda d: And(dest(M, d), d != j), lambda d, a: s.tm(M, a))
@@ -130,7 +130,7 @@ def rcv(s: SES, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
 
 def facts(s: SES) -> list[tuple[str, z3.BoolRef]]:
-    """What the clocks count, on top of the theory of pasts; inductive together with it."""
+    """Return the invariant conjuncts that relate the clocks and pairs to the causal pasts."""
     sent, past, delivered, covered = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.pasts.covered
     count = s.senders.count
     in_V = And(s.has(p, d), number(m) <= s.V(p, d, sender(m)))

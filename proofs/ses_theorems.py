@@ -1,4 +1,7 @@
-"""SES: safety and deliverability, and what its broken readings violate."""
+"""Theorems about Schiper-Eggli-Sandoz (see `ses`): it is safe and live, but violates causal order without step d4.
+
+`S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ ASSUMED = (RELIABLE, "no process sends to itself")
 
 
 def safe_and_live(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the claim, and that d1 holds when all that must precede a copy is delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     known = S.pasts.past
     yield delivered_in_order("SES: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
@@ -56,7 +59,7 @@ SES_1B: list[Step[ses.SES]] = [
     lambda s: ses.snd(s, P3, A), lambda s: ses.rcv(s, P1, A, WITHOUT_D4),
     lambda s: ses.snd(s, P1, B), lambda s: ses.rcv(s, P2, B, WITHOUT_D4),
 ]  # fmt: skip
-"""A goes to both others; P1 delivers it, and P2 gets what P1 sends next before A."""
+"""P3 broadcasts A. P1 delivers it and sends B, which overtakes A at P2."""
 without_d4 = overtaken(INDUCTION, world_of(A=(3, {1, 2}), B=(1, {2})), SES_1B, "SES-1b: P2 does not deliver B before A")
 
 

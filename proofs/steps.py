@@ -1,7 +1,7 @@
-"""What the transition systems share: actions of one process, and steps that can be left out.
+"""Actions of the transition systems, and labelled steps that mutation tests can disable.
 
-A transition is a substitution: every relation after the step is given as a formula over the relations before it. To
-show that a proof depends on a step of the algorithm, the step is left out and the proof must fail.
+An action is a substitution: it defines each relation after the step by a formula over the relations before it. To show
+that a proof depends on a step of the algorithm, a test disables the step and expects the proof to fail.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ Value = TypeVar("Value")
 
 @dataclass(frozen=True)
 class Action:
-    """A step of the algorithm: when it is possible, and the state after it."""
+    """A transition: its guard, and the state after it."""
 
     name: str
     guard: z3.BoolRef
@@ -25,12 +25,12 @@ class Action:
 
 @dataclass(frozen=True)
 class Steps:
-    """The labelled steps that are carried out: all but those that a mutation leaves out."""
+    """The enabled steps of an algorithm: all except those whose labels are in `without`."""
 
     without: frozenset[str] = frozenset()
 
     def __call__(self, label: str, done: Value, otherwise: Value) -> Value:
-        """`done` where the step is carried out, else `otherwise`."""
+        """Return `done` if the step with this label is enabled, and `otherwise` if not."""
         return otherwise if label in self.without else done
 
 

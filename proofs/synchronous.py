@@ -1,6 +1,8 @@
-"""Synchronous unicast (Kshemkalyani, Singhal 1998, Section 7.1): messages carry nothing. Two readings of "a send waits
-for the delivery", for any number of processes: both are one step (KS-27a), or the next send of the process waits for an
-acknowledgement, while it receives as ever (KS-27b).
+"""Proof that synchronous unicast gives causal order without control information.
+
+In Kshemkalyani and Singhal (1998, Section 7.1), "a send waits for the delivery" has two readings: both are one atomic
+step (KS-27a), or the sender's next send waits for an acknowledgement while it goes on receiving (KS-27b, the names
+ending in b). The number of processes is arbitrary. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -25,8 +27,8 @@ LABELS_B = ("s1", "s3", "d2", "a1")
 
 @dataclass(frozen=True)
 class Synchronous:
-    """pasts: what happened. awaited(p, d): p waits for d to say that it has delivered; told(p, d): d has said so, and p
-    has not heard it."""
+    """The state. awaited(p, d): p waits for an acknowledgement from d. told(p, d): that acknowledgement is in
+    transit."""
 
     pasts: Pasts
     awaited: Relation
@@ -34,31 +36,31 @@ class Synchronous:
 
 
 def some_state() -> Synchronous:
-    """Any state."""
+    """Return an arbitrary state, made of uninterpreted functions."""
     awaited = Function("awaited", Process, Process, Bool)
     return Synchronous(some_pasts(), awaited, Function("told", Process, Process, Bool))
 
 
 def initial(s: Synchronous) -> z3.BoolRef:
-    """Nothing has happened, and nothing is awaited."""
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(s.pasts.initially(), ForAll([p, d], Not(Or(s.awaited(p, d), s.told(p, d)))))
 
 
 def to_one(M: z3.ExprRef) -> z3.BoolRef:
-    """M is sent to one other process."""
+    """Return the formula: M goes to exactly one process other than its sender."""
     return And(Exists([d], dest(M, d)), ForAll([d, e], Implies(And(dest(M, d), dest(M, e)), d == e)),
                Not(dest(M, sender(M))))  # fmt: skip
 
 
 def meet(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """KS-27a: i sends M to j, which delivers it in the same step."""
+    """Return the action of KS-27a: i sends M to j, which delivers it in the same step."""
     sent = s.pasts.after_send(i, M)
     after = replace(s, pasts=steps("d1", sent.after_delivery(j, M), sent))
     return Action("rendezvous", And(s.pasts.may_send(i, M), to_one(M), dest(M, j)), after)
 
 
 def send(s: Synchronous, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """KS-27b: i sends M, if nothing is awaited."""
+    """Return the action of KS-27b in which i sends M, provided it awaits no acknowledgement."""
     after = replace(
         s,
         pasts=s.pasts.after_send(i, M),
@@ -69,7 +71,7 @@ def send(s: Synchronous, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS)
 
 
 def receive(s: Synchronous, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """KS-27b: j delivers M at once, and tells its sender."""
+    """Return the action of KS-27b in which j delivers M at once and acknowledges it."""
     after = replace(
         s,
         pasts=s.pasts.after_delivery(j, M),
@@ -79,7 +81,7 @@ def receive(s: Synchronous, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STE
 
 
 def hear(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """KS-27b: i hears that j has delivered."""
+    """Return the action of KS-27b in which i receives the acknowledgement from j."""
     here = lambda p, d: And(p == i, d == j)  # noqa: E731
     awaited = lambda p, d: And(s.awaited(p, d), Not(here(p, d)))  # noqa: E731
     told = lambda p, d: And(s.told(p, d), Not(here(p, d)))  # noqa: E731
@@ -87,7 +89,7 @@ def hear(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS)
 
 
 def facts(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
-    """KS-27a: nothing is ever in transit."""
+    """Return the invariant conjuncts for KS-27a: no message is ever in transit."""
     arrives = Implies(And(s.pasts.sent(m), dest(m, d)), s.pasts.delivered(d, m, d))
     return [
         ("every message is delivered", ForAll([m, d], arrives)),
@@ -96,7 +98,7 @@ def facts(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
 
 
 def facts_b(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
-    """KS-27b: what happened before a send is delivered."""
+    """Return the invariant conjuncts for KS-27b: all messages in the past of a send are delivered."""
     sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
     own = And(sent(m), dest(m, d))
     return [
@@ -138,14 +140,14 @@ INDUCTION_B = WitnessedInduction(
 
 
 def ordered(steps: Steps) -> Iterable[Condition]:
-    """Causal order in the words of the paper; and a rendezvous waits for no other message."""
+    """Yield the conditions for causal order under KS-27a, and that a rendezvous waits for no other message."""
     yield delivered_in_order("KS-27a: M is delivered before M'", INDUCTION)
     meeting = (*INDUCTION.hypotheses, S.pasts.may_send(i, M), to_one(M), dest(M, j))
     yield Condition("KS-27a: a send can take place at once", meeting, meet(S, i, j, M).guard)
 
 
 def ordered_b(steps: Steps) -> Iterable[Condition]:
-    """The same; a copy waits for nothing, and a sender only for what is on its way."""
+    """Yield the conditions for causal order under KS-27b, and that a waiting sender can always progress."""
     known = INDUCTION_B.hypotheses
     yield delivered_in_order("KS-27b: M is delivered before M'", INDUCTION_B)
     waits = (*known, S.awaited(i, j))

@@ -1,4 +1,4 @@
-"""Inductions whose witnesses are looked for among small states, where Z3 finds them at once."""
+"""Inductions whose non-vacuity checks use small states, where Z3 finds models at once."""
 
 from __future__ import annotations
 
@@ -25,6 +25,6 @@ class WitnessedInduction(InductionByLemmas[State]):
     written: Callable[[tuple[z3.BoolRef, ...]], tuple[z3.BoolRef, ...]] = lambda formulas: formulas
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
-        """For each action, formulas that must have a model."""
+        """Return a non-vacuity check per action, limited by `small` and grounded by `written`."""
         found = Induction.witnesses(self)
         return [(name, self.written((*formulas, self.small(self.state)))) for name, formulas in found]

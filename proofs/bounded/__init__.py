@@ -1,7 +1,7 @@
-"""Bounded symbolic checks: Z3 looks for a shortest run that violates a property, without enumerating states.
+"""Bounded model checking: Z3 searches for a shortest run that violates a property, without enumerating states.
 
-Rooms: `booleans` (formulas), `algorithm` (what an algorithm is), `rst`, `ks`, `jang`, `gk`, `sa`, `parts` and
-`unrolling` (runs), `history` (their pasts), `properties`, `search`.
+`rst`, `ks`, `jang`, `gk` and `sa` encode algorithms by hand, using `booleans` and the interface in `algorithm`.
+`unrolling` encodes runs, `history` their causal pasts and `properties` the violations; `search` drives the solver.
 """
 
 from __future__ import annotations

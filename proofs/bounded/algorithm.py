@@ -1,8 +1,9 @@
-"""What an algorithm is here: the state of a process and the contents of a copy as named truth values, and the steps as
-formulas over them. The model of the same name in `precede.models` is the text that it follows, label by label.
+"""Interface of the Boolean encodings of algorithms for bounded model checking.
 
-A message is known by the number of the step that sends it (its slot). Of two messages of one sender, the one with the
-larger slot is the later.
+A process state and the contents of a copy (a message to one destination) are named Booleans, and each step is a formula
+over them. An encoding follows the model of the same name in `precede.models`, label by label. A signal is a control
+message. A message is identified by its slot, the number of the step that sends it, so a sender's later messages have
+larger slots.
 """
 
 from __future__ import annotations
@@ -15,30 +16,30 @@ from .booleans import Bit, Bits
 
 
 class Messages(Protocol):
-    """The messages sent so far."""
+    """A symbolic view of the messages sent so far."""
 
     @property
     def processes(self) -> range:
-        """The processes, 1..n."""
+        """The process numbers, 1 to n."""
 
     @property
     def slots(self) -> Iterable[int]:
-        """The steps so far; any of them may have sent a message."""
+        """The numbers of the steps so far, each of which may have sent a message."""
 
     def to(self, slot: int, d: int) -> Bit:
-        """Whether the message is addressed to d."""
+        """Return whether the message of this slot is addressed to d."""
 
     def acts(self, slot: int, p: int) -> Bit:
-        """Whether the step is one of p."""
+        """Return whether process p takes this step."""
 
     def same_sender(self, slot: int, other: int) -> Bit:
-        """Whether both are messages, of one process."""
+        """Return whether both steps are sends of the same process."""
 
 
 @dataclass(frozen=True)
 class Event:
-    """A send or a receipt, of which little is known: `at` whose step it may be, `sender` and `dests` of the message,
-    `message` which one it is, and at a send, where the order is semantic, `depends_on` the step that it depends on."""
+    """A symbolic send or receipt. Each mapping gives a condition per candidate: `at` for the acting process, `sender`,
+    `dests` and `message` (its slot) for the message, `depends_on` for the step that a send semantically depends on."""
 
     step: int
     at: Mapping[int, Bit]
@@ -49,12 +50,12 @@ class Event:
 
 
 Emitted = Mapping[int, tuple[Bit, Bits]]
-"""destination -> whether a packet of the protocol itself goes there, and its contents."""
+"""For each destination: whether a signal is sent there, and its contents."""
 
 
 @dataclass(frozen=True)
 class After:
-    """The state after a step, the contents of the copies by destination, and packets of the protocol itself."""
+    """The result of a step: the new state, the contents of the copies by destination, and the signals sent."""
 
     state: Bits
     copies: Mapping[int, Bits] = field(default_factory=dict)
@@ -63,22 +64,22 @@ class After:
 
 @dataclass(frozen=True)
 class Algorithm:
-    """Base of the algorithms: one choice of readings, id -> letter, and parameters, name -> value."""
+    """Base class of the encodings. `readings` maps each ambiguous step to a letter; `settings` holds parameters."""
 
     readings: Mapping[str, str]
     settings: Mapping[str, int]
 
     name: ClassVar[str]
     encoded: ClassVar[Mapping[str, str]]
-    """The letters of each reading that are encoded; a reading that is not named has an effect on nothing that is."""
+    """The supported letters of each reading. Readings that are not listed do not affect the encoding."""
     parameters: ClassVar[frozenset[str]] = frozenset()
-    """The parameters that are encoded."""
+    """The names of the supported parameters."""
     semantic: ClassVar[bool] = False
     has_facts: ClassVar[bool] = False
     has_signals: ClassVar[bool] = False
 
     def __post_init__(self) -> None:
-        """Raises ValueError for a reading or a parameter that is not encoded."""
+        """Raise ValueError for an unsupported reading or parameter."""
         for id, letters in self.encoded.items():
             if self.readings[id] not in letters:
                 raise ValueError(f"reading {id}{self.readings[id]} is not encoded, of {id} only {', '.join(letters)}")
@@ -88,47 +89,47 @@ class Algorithm:
 
     @property
     def is_symmetric(self) -> bool:
-        """Whether processes may change names in a run."""
+        """Whether renaming the processes of a run always gives another run."""
         raise NotImplementedError
 
     @property
     def signals_first(self) -> bool:
-        """Whether the packets of the protocol itself that a send transmits go out before its copies."""
+        """Whether a send transmits its signals before its copies."""
         return False
 
     def start(self, messages: Messages) -> Bits:
-        """The initial state."""
+        """Return the initial state of a process."""
         return {}
 
     def send(self, messages: Messages, event: Event, before: Bits) -> After:
-        """The step that sends a message."""
+        """Encode the step that sends a message."""
         raise NotImplementedError
 
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
-        """The step that delivers a message."""
+        """Encode the step that delivers a message."""
         raise NotImplementedError
 
     def receive_signal(self, messages: Messages, event: Event, before: Bits, signal: Bits) -> After:
-        """The step that takes a packet of the protocol itself."""
+        """Encode the step that receives a signal."""
         raise NotImplementedError
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
-        """Whether process `at` would take the copy: the delivery condition."""
+        """Return the delivery condition: whether process `at` accepts the copy."""
         raise NotImplementedError
 
     def signal_is_ready(self, messages: Messages, state: Bits, at: int, signal: Bits) -> Bit:
-        """Whether process `at` would take the packet of the protocol itself."""
+        """Return whether process `at` accepts the signal."""
         raise NotImplementedError
 
     def delivery_dependency(self, messages: Messages, step: int, on: int, is_last: Bit) -> Bit | None:
-        """Whether a delivery may depend on the earlier event `on` of its process, which may be the last before it:
-        None where it is free."""
+        """Return whether a delivery depends on the earlier event `on` of its process, or None if either is allowed.
+        `is_last` says whether `on` is the event just before the delivery."""
         return False
 
     def state_fact(self, messages: Messages, state: Bits, slot: int, d: int) -> Bit:
-        """Whether the state asserts that d must still get the message."""
+        """Return whether the state asserts that the message must still reach d."""
         raise NotImplementedError
 
     def copy_fact(self, messages: Messages, copy: Bits, to: int, slot: int, d: int) -> Bit:
-        """Whether the copy to `to` of another message asserts that d must still get the message."""
+        """Return whether a copy addressed to `to` asserts that message `slot` must still reach d."""
         raise NotImplementedError

@@ -1,7 +1,7 @@
-"""Formulas over truth values, simplified as they are built, and counts in unary.
+"""Boolean formulas with constant folding, and unary counters built from them.
 
-A `Bit` is a Python bool where the value is known and a formula of Z3 where it is not. Much is known: nothing is in
-transit before it can have been sent.
+A `Bit` is a Python bool if its value is known, and a Z3 formula otherwise. Many values are known: for example, no
+message is in transit before it can have been sent.
 """
 
 from __future__ import annotations
@@ -13,20 +13,20 @@ import z3
 from z3 import z3core
 
 Bit = Any
-"""bool or z3.BoolRef."""
+"""A bool or a z3.BoolRef."""
 Bits = Mapping[Hashable, Bit]
-"""Named truth values; those without an entry are false."""
+"""Named Booleans. A missing name is false."""
 Count = tuple[Bit, ...]
-"""A number in unary: the bit at n - 1 says whether it is at least n; beyond the end it is not."""
+"""A unary number: the bit at index n - 1 says whether it is at least n. Bits beyond the end are false."""
 
 
 def conj(bits: Iterable[Bit]) -> Bit:
-    """All of them."""
+    """Return the conjunction."""
     return _joined(bits, False, z3core.Z3_mk_and)
 
 
 def disj(bits: Iterable[Bit]) -> Bit:
-    """Any of them."""
+    """Return the disjunction."""
     return _joined(bits, True, z3core.Z3_mk_or)
 
 
@@ -45,38 +45,38 @@ def _joined(bits: Iterable[Bit], decisive: bool, join: Any) -> Bit:
 
 
 def _formula(make: Any, *arguments: Any) -> Bit:
-    """A formula made without z3's checks that everything in it is a truth value, which take most of the time."""
+    """Build a formula through Z3's C API, skipping the Python sort checks, which take most of the time."""
     context = z3.main_ctx()
     return z3.BoolRef(make(context.ref(), *arguments), context)
 
 
 def both(left: Bit, right: Bit) -> Bit:
-    """left and right."""
+    """Return `left and right`."""
     return conj((left, right))
 
 
 def either(left: Bit, right: Bit) -> Bit:
-    """left or right."""
+    """Return `left or right`."""
     return disj((left, right))
 
 
 def neg(bit: Bit) -> Bit:
-    """Not so."""
+    """Return the negation."""
     return not bit if isinstance(bit, bool) else _formula(z3core.Z3_mk_not, bit.ast)
 
 
 def but(left: Bit, right: Bit) -> Bit:
-    """left and not right."""
+    """Return `left and not right`."""
     return both(left, neg(right))
 
 
 def implies(left: Bit, right: Bit) -> Bit:
-    """right, if left."""
+    """Return the implication from `left` to `right`."""
     return either(neg(left), right)
 
 
 def same(left: Bit, right: Bit) -> Bit:
-    """Both or neither."""
+    """Return the equivalence of `left` and `right`."""
     if isinstance(left, bool):
         return right if left else neg(right)
     if isinstance(right, bool):
@@ -85,7 +85,7 @@ def same(left: Bit, right: Bit) -> Bit:
 
 
 def chosen(condition: Bit, yes: Bit, no: Bit) -> Bit:
-    """`yes` where the condition holds, else `no`."""
+    """Return `yes if condition else no`."""
     if isinstance(condition, bool):
         return yes if condition else no
     if yes is no or (not isinstance(yes, bool) and not isinstance(no, bool) and yes.eq(no)):
@@ -98,12 +98,12 @@ def chosen(condition: Bit, yes: Bit, no: Bit) -> Bit:
 
 
 def chosen_bits(condition: Bit, yes: Bits, no: Bits) -> dict[Hashable, Bit]:
-    """The same for all named values."""
+    """Apply `ite` to each name in `yes` or `no`."""
     return {name: chosen(condition, yes.get(name, False), no.get(name, False)) for name in {**yes, **no}}
 
 
 def selected(cases: Iterable[tuple[Bit, Bits]]) -> dict[Hashable, Bit]:
-    """The values of the one case whose condition holds."""
+    """Return the values of the case whose condition holds. The conditions must exclude each other."""
     parts: dict[Hashable, list[Bit]] = {}
     for condition, bits in cases:
         for name, bit in bits.items():
@@ -112,19 +112,19 @@ def selected(cases: Iterable[tuple[Bit, Bits]]) -> dict[Hashable, Bit]:
 
 
 def exactly_one(bits: Iterable[Bit]) -> list[Bit]:
-    """Conditions: one of them, and no two."""
+    """Return the constraints that exactly one bit is true."""
     bits = list(bits)
     return [disj(bits), *at_most_one(bits)]
 
 
 def at_most_one(bits: Iterable[Bit]) -> list[Bit]:
-    """Conditions: no two of them."""
+    """Return the constraints that no two bits are true."""
     bits = list(bits)
     return [neg(both(a, b)) for i, a in enumerate(bits) for b in bits[:i]]
 
 
 def count(bits: Bits, *name: Hashable) -> Count:
-    """The number stored under `name`."""
+    """Return the unary number stored under `name`."""
     found: list[Bit] = []
     while (*name, len(found) + 1) in bits:
         found.append(bits[(*name, len(found) + 1)])
@@ -132,12 +132,12 @@ def count(bits: Bits, *name: Hashable) -> Count:
 
 
 def stored(number: Count, *name: Hashable) -> dict[Hashable, Bit]:
-    """A number as named values."""
+    """Return the bits of a unary number, keyed under `name`."""
     return {(*name, n): bit for n, bit in enumerate(number, 1)}
 
 
 def plus_one(number: Count, condition: Bit) -> Count:
-    """One more where the condition holds."""
+    """Return the number, incremented if the condition holds."""
     if condition is False:
         return number
     return tuple(
@@ -146,27 +146,27 @@ def plus_one(number: Count, condition: Bit) -> Count:
 
 
 def at_least(number: Count, n: int) -> Bit:
-    """Whether the number is n or more."""
+    """Return whether the number is at least n."""
     return True if n <= 0 else number[n - 1] if n <= len(number) else False
 
 
 def largest(left: Count, right: Count) -> Count:
-    """The maximum."""
+    """Return the maximum of two unary numbers."""
     return tuple(either(at_least(left, n), at_least(right, n)) for n in range(1, max(len(left), len(right)) + 1))
 
 
 def limited(number: Count, condition: Bit) -> Count:
-    """The number where the condition holds, else 0."""
+    """Return the number if the condition holds, and 0 otherwise."""
     return tuple(both(condition, bit) for bit in number)
 
 
 def is_at_most(left: Count, right: Count) -> Bit:
-    """Whether left <= right."""
+    """Return whether left <= right."""
     return conj(implies(bit, at_least(right, n)) for n, bit in enumerate(left, 1))
 
 
 def total(left: Count, right: Count) -> Count:
-    """The sum."""
+    """Return the sum of two unary numbers."""
     most = len(left) + len(right)
     return tuple(
         disj(both(at_least(left, i), at_least(right, n - i)) for i in range(n + 1)) for n in range(1, most + 1)
@@ -174,7 +174,7 @@ def total(left: Count, right: Count) -> Count:
 
 
 def difference(left: Count, right: Count) -> Count:
-    """left - right, where right <= left."""
+    """Return left - right. Requires right <= left."""
     return tuple(
         conj(implies(at_least(right, j), at_least(left, n + j)) for j in range(len(right) + 1))
         for n in range(1, len(left) + 1)
@@ -182,7 +182,7 @@ def difference(left: Count, right: Count) -> Count:
 
 
 def how_many(bits: Iterable[Bit]) -> Count:
-    """The number of those that hold."""
+    """Return the number of true bits, in unary."""
     number: Count = ()
     for bit in bits:
         number = plus_one(number, bit)

@@ -1,5 +1,7 @@
-"""GK (`models/gk.py`): PREV, CONC, SP, SC and DELIV are counts in unary; MCV and ECV are sets of steps, of each process
-its first ones, so that the maximum of two vectors is the union.
+"""Boolean encoding of the Gambhire-Kshemkalyani (GK) algorithm of `models/gk.py` for bounded model checking.
+
+The counters PREV, CONC, SP, SC and DELIV are unary. The vector clocks MCV and ECV are sets of steps that hold a prefix
+of each process's steps, so their maximum is the union. E1 to E7 and R1 to R8 are the paper's step labels.
 """
 
 from __future__ import annotations
@@ -31,11 +33,11 @@ from .booleans import (
 from .rst import as_bits, incremented, matrix, maximum, only, row
 
 Steps = dict[int, Bit]
-"""A vector: which steps it covers."""
+"""A vector clock, as the set of steps that it covers."""
 
 
 class GK(Algorithm):
-    """A copy waits only for messages up to MCV."""
+    """The GK algorithm: a copy waits only for the messages up to the vector clock MCV."""
 
     name = "gk"
     encoded: ClassVar[Mapping[str, str]] = {
@@ -46,11 +48,11 @@ class GK(Algorithm):
 
     @property
     def is_symmetric(self) -> bool:
-        """No step takes processes in an order."""
+        """True, since no step depends on the order of the processes."""
         return True
 
     def send(self, messages: Messages, event: Event, before: Bits) -> After:
-        """E1 to E7."""
+        """Encode the send, steps E1 to E7."""
         PREV, CONC = matrix(messages, before, "PREV"), matrix(messages, before, "CONC")
         precedes = self.should_semantically_precede(event, before)
         MCV, ECV = self.vectors_after_send(messages, event, before, precedes)
@@ -71,20 +73,20 @@ class GK(Algorithm):
         return After({**after, **as_steps(MCV, "MCV"), **as_steps(ECV, "ECV")}, dict.fromkeys(messages.processes, copy))
 
     def should_semantically_precede(self, event: Event, before: Bits) -> Bit:
-        """Definition 5.2: the event depends on one of its process after MCV[i]."""
+        """Return whether the event depends on an event of its process after MCV[i] (Definition 5.2)."""
         if self.readings["GK-12"] == "b":
             return True
         return disj(but(bit, before.get(("MCV", u), False)) for u, bit in event.depends_on.items())
 
     def vectors_after_send(self, messages: Messages, event: Event, before: Bits, precedes: Bit) -> tuple[Steps, Steps]:
-        """MCV and ECV of a send event."""
+        """Return MCV and ECV of a send event."""
         MCV, old = steps(messages, before, "MCV"), steps(messages, before, "ECV")
         ECV = {**old, event.step: True}
         reached = old if self.readings["GK-1"] == "b" else ECV
         return {u: either(MCV.get(u, False), both(precedes, reached.get(u, False))) for u in ECV}, ECV
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
-        """R1."""
+        """Return the delivery condition R1."""
         tested = state if self.readings["GK-19"] == "a" else copy
         conditions = []
         for k in messages.processes:
@@ -97,7 +99,7 @@ class GK(Algorithm):
         return conj(conditions)
 
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
-        """R3 to R8, and the vectors."""
+        """Encode the delivery, steps R3 to R8, and update the vector clocks."""
         PREV, CONC = matrix(messages, before, "PREV"), matrix(messages, before, "CONC")
         SP, SC = matrix(messages, copy, "PREV"), matrix(messages, copy, "CONC")
         sent_MCV, sent_ECV = steps(messages, copy, "MCV"), steps(messages, copy, "ECV")
@@ -122,7 +124,7 @@ class GK(Algorithm):
         return After({**after, **as_steps(MCV, "MCV"), **as_steps(ECV, "ECV")})
 
     def is_in_SP(self, messages: Messages, event: Event, sent_MCV: Steps, sent_ECV: Steps) -> Bit:
-        """GK-1d: whether R3 counts the message in SP, which the vectors on the copy tell, if both are there."""
+        """Return whether R3 counts the message in SP: under reading GK-1d, if the copy has both vectors."""
         if self.readings["GK-1"] != "d" or self.readings["GK-5"] != "c":
             return False
         return conj(
@@ -132,20 +134,20 @@ class GK(Algorithm):
         )
 
     def delivery_dependency(self, messages: Messages, step: int, on: int, is_last: Bit) -> Bit | None:
-        """GK-9."""
+        """Apply reading GK-9: a delivery depends on no event, on any, or on the previous one."""
         return {"a": False, "b": None, "c": is_last}[self.readings["GK-9"]]
 
 
 def merged(condition: Bit, yes: Count, no: Count) -> Count:
-    """`yes` where the condition holds, else `no`, which is not larger."""
+    """Return `yes if condition else no`. Requires no <= yes."""
     return tuple(either(both(condition, bit), no[n] if n < len(no) else False) for n, bit in enumerate(yes))
 
 
 def steps(messages: Messages, bits: Bits, name: str) -> Steps:
-    """A vector among named values."""
+    """Return the vector clock stored under `name`."""
     return {u: bits.get((name, u), False) for u in messages.slots}
 
 
 def as_steps(vector: Steps, name: str) -> dict[Hashable, Bit]:
-    """A vector as named values."""
+    """Return the bits of a vector clock, keyed under `name`."""
     return {(name, u): bit for u, bit in vector.items()}

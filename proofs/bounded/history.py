@@ -1,4 +1,4 @@
-"""The causal past of every process and of every send, as formulas: what the properties are judged against."""
+"""Boolean encoding of the causal past of every process and every send: the reference for checking properties."""
 
 from __future__ import annotations
 
@@ -10,29 +10,29 @@ from .unrolling import Unrolling
 
 
 class History:
-    """The pasts of the runs of an unrolling. `see` is told of each step before its effect.
+    """The causal pasts in the runs of an `Unrolling`. Call `record_step` for each step, before its effect.
 
-    A past is the messages sent in it and the pairs (message, destination) delivered in it, as in `checker.history`.
+    A past consists of the messages sent in it and the (message, destination) pairs delivered in it.
     """
 
     def __init__(self, runs: Unrolling) -> None:
         self.runs = runs
         self.pasts: dict[int, Bits] = {p: {} for p in runs.processes}
         self.before_send: dict[int, Bits] = {}
-        """Of each step, if it sends, the past of its process before it."""
+        """For each step, the past of the acting process just before it."""
         self._behind: dict[int, dict[int, Bit]] = {}
         self._must: dict[int, dict[int, Bit]] = {}
         self.too_early: Bit = False
-        """Whether the last step delivers a message although one that must precede it is not delivered there."""
+        """Whether the last step delivers a message before one that must precede it there."""
 
     def must_precede(self, slot: int, other: int) -> Bit:
-        """Whether message `other` must be delivered before message `slot`."""
+        """Return whether message `other` must be delivered before message `slot`."""
         if self.runs.algorithm.semantic:
             return self._must[slot].get(other, False)
         return self.before_send[slot].get(("sent", other), False)
 
     def is_due(self, copy: Copy) -> Bit:
-        """Whether every message to the copy's process that must precede it is delivered there."""
+        """Return whether all messages that must precede the copy are delivered at its destination."""
         return conj(
             implies(both(self.must_precede(copy.slot, older.slot), older.exists), older.received)
             for older in self.runs.copies
@@ -40,7 +40,7 @@ class History:
         )
 
     def see(self, taken: Taken) -> None:
-        """The pasts after a step of the runs."""
+        """Update the pasts for one more step."""
         runs, number = self.runs, len(self.runs.steps) + 1
         copies = [copy for copy in runs.copies if not copy.is_signal]
         self.too_early = disj(
@@ -66,7 +66,7 @@ class History:
             self._see_dependency(number, taken)
 
     def _see_dependency(self, number: int, taken: Taken) -> None:
-        """The messages behind an event: those whose sends it depends on, its own included."""
+        """Record the messages whose sends an event semantically depends on, including its own."""
         earlier = range(1, number)
         must = {q: disj(both(bit, self._behind[u][q]) for u, bit in taken.depends_on.items() if q in self._behind[u])
                 for q in earlier}  # fmt: skip
@@ -80,8 +80,8 @@ class History:
         return {q: self.runs.name("behind", bit) for q, bit in bits.items()}
 
     def required(self, past: Bits, slot: int, d: int) -> Bit:
-        """Whether a past requires the fact that d must still get the message: it is sent there and not delivered, and
-        no later message to d is sent there."""
+        """Return whether a past requires the fact "the message must still reach d": the past contains its send, but
+        neither its delivery at d nor a later message to d."""
         covered = disj(
             conj([past.get(("sent", later), False), self.runs.to(later, d),
                   self.before_send[later].get(("sent", slot), False)])

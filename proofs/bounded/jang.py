@@ -1,5 +1,8 @@
-"""Jang (`models/jang.py`): CI and CI_m hold for each message a set of sets D, since under some readings two tuples have
-the same (k, t); D is a set of processes. `DC` names the pairs of DC by destination, `DLV` what R3 keeps.
+"""Boolean encoding of the algorithm of Jang et al. (`models/jang.py`) for bounded model checking.
+
+The control information CI (stored) and CI_m (carried) has tuples (message, D), where D is a set of destinations. Some
+readings allow several tuples per message. `DC` holds the delivery constraints by destination, and `DLV` the deliveries
+recorded by R3. S1 to S5 and R1 to R9 are the paper's step labels.
 """
 
 from __future__ import annotations
@@ -15,11 +18,11 @@ from .rst import only
 
 Set = frozenset[int]
 Tuples = dict[tuple[int, Set], Bit]
-"""(message, D) -> whether there is such a tuple."""
+"""For each (message, D): whether that tuple exists."""
 
 
 class Jang(Algorithm):
-    """A copy carries what its destination must wait for (DC), and what all later messages must know (CI)."""
+    """Jang's algorithm: a copy carries the messages to wait for (DC) and the tuples to pass on (CI)."""
 
     name = "jang"
     encoded: ClassVar[Mapping[str, str]] = {
@@ -30,11 +33,11 @@ class Jang(Algorithm):
 
     @property
     def is_symmetric(self) -> bool:
-        """S2 takes the destinations in an order, which decides nothing where messages to oneself are excluded."""
+        """True: the order of destinations in S2 is irrelevant when no process sends to itself."""
         return True
 
     def send(self, messages: Messages, event: Event, before: Bits) -> After:
-        """S1 to S5."""
+        """Encode the send, steps S1 to S5."""
         CI = old = tuples(messages, before)
         DC: dict[Hashable, Bit] = {}
         for j in messages.processes:
@@ -62,7 +65,7 @@ class Jang(Algorithm):
         return After({**only(before, "DLV"), **as_bits(with_own)}, copies)
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
-        """R1."""
+        """Return the delivery condition R1."""
         return conj(
             implies(bit, state.get(("DLV", name[1]), False))
             for name, bit in copy.items()
@@ -70,7 +73,7 @@ class Jang(Algorithm):
         )
 
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
-        """R3 to R9."""
+        """Encode the delivery, steps R3 to R9."""
         CI = tuples(messages, before)
         CI_m = self.inserted(tuples(messages, copy), event)
         CI, CI_m = self.compared(messages, CI, CI_m)
@@ -85,7 +88,7 @@ class Jang(Algorithm):
         return After({**self.recorded(messages, event, before), **as_bits(union)})
 
     def inserted(self, CI_m: Tuples, event: Event) -> Tuples:
-        """R4."""
+        """Return CI_m with the tuple of the received message inserted (R4)."""
         letter = self.readings["J-10"]
         D = event.dests if letter == "c" else {d: but(bit, event.at[d]) for d, bit in event.dests.items()}
         after = {}
@@ -97,7 +100,7 @@ class Jang(Algorithm):
         return after
 
     def compared(self, messages: Messages, CI: Tuples, CI_m: Tuples) -> tuple[Tuples, Tuples]:
-        """R5: a tuple goes where the other side has a later one of its sender and none of its message."""
+        """Drop a tuple if the other side has a later one of its sender and none of its message (R5)."""
         if self.readings["J-9"] in "cd":
             return CI, CI_m
         in_CI, in_CI_m = present(messages, CI), present(messages, CI_m)
@@ -112,7 +115,7 @@ class Jang(Algorithm):
         )
 
     def pruned(self, messages: Messages, CI: Tuples, before: Tuples) -> Tuples:
-        """S3 and R9: without older tuples whose D is empty."""
+        """Drop the older tuples whose D is empty (S3 and R9)."""
         letter = self.readings["J-7"]
         if letter == "c":
             return CI
@@ -126,7 +129,7 @@ class Jang(Algorithm):
         return after
 
     def recorded(self, messages: Messages, event: Event, before: Bits) -> dict[Hashable, Bit]:
-        """R3: DLV of the message's sender."""
+        """Return DLV, updated for the sender of the delivered message (R3)."""
         DLV: dict[Hashable, Bit] = {}
         for q in messages.slots:
             old = before.get(("DLV", q), False)
@@ -140,16 +143,16 @@ class Jang(Algorithm):
         return DLV
 
     def state_fact(self, messages: Messages, state: Bits, slot: int, d: int) -> Bit:
-        """A tuple of CI."""
+        """Return whether a tuple of the message in CI lists d."""
         return names(tuples(messages, state), slot, d)
 
     def copy_fact(self, messages: Messages, copy: Bits, to: int, slot: int, d: int) -> Bit:
-        """A tuple of CI_m or a pair of DC_m."""
+        """Return whether CI_m or DC_m of the copy lists d for the message."""
         return either(copy.get(("DC", slot, d), False), names(tuples(messages, copy), slot, d))
 
 
 def subsets(of: Iterable[int]) -> list[Set]:
-    """All subsets, the empty one first."""
+    """Return all subsets, the empty one first."""
     return _subsets(frozenset(of))
 
 
@@ -160,37 +163,37 @@ def _subsets(of: Set) -> list[Set]:
 
 
 def is_set(bits: Mapping[int, Bit], D: Set) -> Bit:
-    """Whether D is the set of those that hold."""
+    """Return whether D is exactly the set of keys whose bits are true."""
     return conj(bit if d in D else neg(bit) for d, bit in bits.items())
 
 
 def tuples(messages: Messages, bits: Bits) -> Tuples:
-    """The tuples among named values."""
+    """Return the tuples stored in `bits`."""
     return {(q, D): bits.get(("CI", q, D), False) for q in messages.slots for D in subsets(messages.processes)}
 
 
 def as_bits(CI: Tuples) -> dict[Hashable, Bit]:
-    """As named values."""
+    """Return the tuples as named Booleans."""
     return {("CI", *qD): bit for qD, bit in CI.items()}
 
 
 def is_to(name: Hashable, j: int) -> bool:
-    """Whether this is a pair of DC[j]."""
+    """Return whether the key belongs to DC[j]."""
     return isinstance(name, tuple) and name[2] == j
 
 
 def present(messages: Messages, CI: Tuples) -> dict[int, Bit]:
-    """Whether there is a tuple of the message."""
+    """Return, for each message, whether it has a tuple."""
     return {q: disj(CI[q, D] for D in subsets(messages.processes)) for q in messages.slots}
 
 
 def names(CI: Tuples, q: int, d: int) -> Bit:
-    """Whether a tuple of the message has d in its D."""
+    """Return whether a tuple of message q has d in its D."""
     return disj(bit for (r, D), bit in CI.items() if r == q and d in D)
 
 
 def met(messages: Messages, CI: Tuples, CI_m: Tuples) -> tuple[Tuples, Tuples]:
-    """R6: of a message that both have, D is intersected with every D of CI_m, whose tuples go."""
+    """For messages on both sides, intersect D with every D of CI_m and drop the tuples of CI_m (R6)."""
     in_CI = present(messages, CI)
     after: Tuples = {}
     for (q, D), bit in CI.items():
@@ -201,7 +204,7 @@ def met(messages: Messages, CI: Tuples, CI_m: Tuples) -> tuple[Tuples, Tuples]:
 
 
 def stricken(messages: Messages, CI: Tuples) -> Tuples:
-    """R8: D without what later tuples of the same sender name."""
+    """Remove from each D the destinations that later tuples of the same sender list (R8)."""
     after: Tuples = {}
     for (q, D), bit in CI.items():
         stays = {d: neg(disj(both(messages.same_sender(q, u), names(CI, u, d)) for u in messages.slots if q < u))

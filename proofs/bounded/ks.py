@@ -1,7 +1,8 @@
-"""KS (`models/ks.py`): the entries of LOG and O_M by message. `in` says that there is an entry, `D` who is in its
-Dests, `SR` whether SR of the message's sender has reached it.
+"""Boolean encoding of the Kshemkalyani-Singhal (KS) algorithm of `models/ks.py` for bounded model checking.
 
-The initial entries (i, 0, {}) are left out: the tests of RCV(4) and PURGE let them decide about nothing but themselves.
+LOG (stored) and O_M (carried) are indexed by message: `in` says that it has an entry, `D` lists the entry's Dests, and
+`SR` says that the delivery counter of its sender has reached it. SND and RCV are the paper's procedures. The initial
+entries (i, 0, {}) are omitted, since in RCV(4) and PURGE they affect no other entry.
 """
 
 from __future__ import annotations
@@ -17,22 +18,22 @@ from .rst import only
 
 @dataclass(frozen=True)
 class Entries:
-    """A LOG or an O_M: which messages have an entry, and who is in its Dests."""
+    """A LOG or an O_M: the messages that have an entry, and the Dests of each entry."""
 
     has: dict[int, Bit]
     D: dict[tuple[int, int], Bit]
 
     def dests(self, slot: int, d: int) -> Bit:
-        """Whether there is an entry with d in its Dests."""
+        """Return whether the message has an entry with d in its Dests."""
         return self.D.get((slot, d), False)
 
     def as_bits(self) -> dict[Hashable, Bit]:
-        """As named values."""
+        """Return the entries as named Booleans."""
         return {**{("in", q): bit for q, bit in self.has.items()}, **{("D", *qd): bit for qd, bit in self.D.items()}}
 
 
 class KS(Algorithm):
-    """A copy carries, for each message before it, the destinations that are neither known nor guaranteed to get it."""
+    """The KS algorithm: a copy lists the destinations not known or guaranteed to get each earlier message."""
 
     name = "ks"
     encoded: ClassVar[Mapping[str, str]] = {
@@ -42,11 +43,11 @@ class KS(Algorithm):
 
     @property
     def is_symmetric(self) -> bool:
-        """Only KS-6c takes the destinations in an order."""
+        """True except under reading KS-6c, which processes the destinations in order."""
         return self.readings["KS-6"] != "c"
 
     def send(self, messages: Messages, event: Event, before: Bits) -> After:
-        """SND(2) to SND(5)."""
+        """Encode the send, steps SND(2) to SND(5)."""
         LOG = entries(messages, before)
         copies: dict[int, Bits] = {}
         O_M = LOG
@@ -64,7 +65,7 @@ class KS(Algorithm):
         return After({**only(before, "SR"), **LOG.as_bits()}, copies)
 
     def carried(self, messages: Messages, O_M: Entries, event: Event, d: int) -> Entries:
-        """What SND(2) leaves of O_M for the copy to d; the same under KS-6a, b and d."""
+        """Return O_M as SND(2) reduces it for the copy to d. Readings KS-6a, b and d agree on it."""
         D = {}
         for q in O_M.has:
             named = O_M.dests(q, d)
@@ -73,7 +74,7 @@ class KS(Algorithm):
         return self.purged(messages, Entries(O_M.has, D), event.step)
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
-        """RCV(1)."""
+        """Return the delivery condition RCV(1)."""
         return conj(
             implies(bit, state.get(("SR", name[1]), False))
             for name, bit in copy.items()
@@ -81,7 +82,7 @@ class KS(Algorithm):
         )
 
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
-        """RCV(2) to RCV(5)."""
+        """Encode the delivery, steps RCV(2) to RCV(5)."""
         LOG, O_M = entries(messages, before), entries(messages, copy)
         O_M = inserted(O_M, event, event.dests)
         if self.readings["KS-34"] == "a":
@@ -94,7 +95,7 @@ class KS(Algorithm):
         return After({**self.delivered(messages, event, before), **LOG.as_bits()})
 
     def delivered(self, messages: Messages, event: Event, before: Bits) -> dict[Hashable, Bit]:
-        """RCV(2): SR of the message's sender."""
+        """Return SR, updated for the sender of the delivered message (RCV(2))."""
         SR: dict[Hashable, Bit] = {}
         for q in messages.slots:
             old = before.get(("SR", q), False)
@@ -104,7 +105,7 @@ class KS(Algorithm):
         return SR
 
     def deleted(self, messages: Messages, LOG: Entries, O_M: Entries) -> dict[int, Bit]:
-        """RCV(4), loop 1: the entries that a later entry of the other side shows to be out of date."""
+        """Return the entries that a later entry on the other side makes obsolete (RCV(4), loop 1)."""
         found = {}
         for q in messages.slots:
             later = [u for u in messages.slots if q < u]
@@ -115,7 +116,7 @@ class KS(Algorithm):
         return found
 
     def merged(self, messages: Messages, LOG: Entries, O_M: Entries, deleted: Mapping[int, Bit]) -> Entries:
-        """RCV(4): what is left of both; where both have an entry, who is in both."""
+        """Unite the remaining entries, intersecting Dests where both sides have one (RCV(4))."""
         has, D = {}, {}
         for q in messages.slots:
             here, there = but(LOG.has[q], deleted[q]), but(O_M.has[q], deleted[q])
@@ -126,7 +127,7 @@ class KS(Algorithm):
         return Entries(has, D)
 
     def purged(self, messages: Messages, L: Entries, step: int) -> Entries:
-        """PURGE_NULL_ENTRIES; `step` may be the newest message."""
+        """Return L after PURGE_NULL_ENTRIES, which drops empty entries. `step` may be the newest message."""
         letter = self.readings["KS-10"]
         if letter == "c":
             return L
@@ -138,28 +139,28 @@ class KS(Algorithm):
         return Entries(has, L.D)
 
     def state_fact(self, messages: Messages, state: Bits, slot: int, d: int) -> Bit:
-        """An entry of LOG."""
+        """Return whether the message's entry in LOG lists d."""
         return state.get(("D", slot, d), False)
 
     def copy_fact(self, messages: Messages, copy: Bits, to: int, slot: int, d: int) -> Bit:
-        """An entry of O_M."""
+        """Return whether the message's entry in O_M lists d."""
         return copy.get(("D", slot, d), False)
 
 
 def entries(messages: Messages, bits: Bits) -> Entries:
-    """The entries among named values."""
+    """Return the entries stored in `bits`."""
     slots = list(messages.slots)
     has = {q: bits.get(("in", q), False) for q in slots}
     return Entries(has, {(q, d): bits.get(("D", q, d), False) for q in slots for d in messages.processes})
 
 
 def inserted(L: Entries, event: Event, dests: Mapping[int, Bit]) -> Entries:
-    """L with the entry of the event's message in the place of any that it has."""
+    """Return L with a new entry for the event's message, replacing any existing one."""
     has = {q: either(L.has.get(q, False), event.message.get(q, False)) for q in {**L.has, **event.message}}
     D = {(q, d): chosen(event.message.get(q, False), dests[d], L.dests(q, d)) for q in has for d in dests}
     return Entries(has, D)
 
 
 def without(L: Entries, gone: Mapping[int, Bit]) -> Entries:
-    """L without these destinations."""
+    """Return L with the destinations in `gone` removed from every entry."""
     return Entries(L.has, {(q, d): but(bit, gone[d]) for (q, d), bit in L.D.items()})

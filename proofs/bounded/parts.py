@@ -1,4 +1,4 @@
-"""What runs are made of: their bounds, steps and copies, as formulas."""
+"""The bounds of a run, and its symbolic steps and packets."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from .booleans import Bit, Bits, but, either
 
 @dataclass(frozen=True)
 class Bounds:
-    """Processes, the most sends of a run (None: as many as it has steps), whom a message may address (unicast,
-    multicast or broadcast), and what the channels promise (unordered, fifo or fifo-delivery)."""
+    """The number of processes, the maximum number of sends (None: one per step), the addressing mode (unicast,
+    multicast or broadcast), and the channel type (unordered, fifo or fifo-delivery)."""
 
     processes: int = 3
     sends: int | None = None
@@ -20,7 +20,7 @@ class Bounds:
 
 @dataclass
 class Copy:
-    """A packet to one process: the step that transmits it, whether it does, what is in it, whether it is received."""
+    """A symbolic packet from step `slot` to process `to`. `exists` says whether the step transmits it."""
 
     slot: int
     to: int
@@ -31,13 +31,13 @@ class Copy:
 
     @property
     def in_transit(self) -> Bit:
-        """Transmitted and not received."""
+        """Whether the packet is transmitted and not yet received."""
         return but(self.exists, self.received)
 
 
 @dataclass
 class Taken:
-    """One step: whose it is, whether it sends, what it receives (copies with the condition), and who is addressed."""
+    """The variables of one step: its process, whether it sends and to whom, and the slot that it receives from."""
 
     at: dict[int, Bit]
     sends: Bit
@@ -47,5 +47,5 @@ class Taken:
     depends_on: dict[int, Bit] = field(default_factory=dict)
 
     def takes_from(self, slot: int) -> Bit:
-        """Whether it receives what this step has transmitted."""
+        """Return whether this step receives a packet that step `slot` transmitted."""
         return either(self.receives.get(slot, False), self.takes_signal.get(slot, False))

@@ -1,7 +1,7 @@
-"""The properties as formulas: what would be wrong after the last step of a run, and which runs need be looked at.
+"""Boolean encodings of property violations after the last step of a run.
 
-What is wrong shows in one local step, but for Delivery. In a shortest run to it every other step lies in the past of
-what shows it, since a step that nothing depends on could be left out. So only such runs are looked at.
+Except for Delivery, one local step shows a violation. In a shortest violating run every other step lies in its past,
+since a step that nothing depends on could be omitted. Each encoding restricts the search to such runs.
 """
 
 from __future__ import annotations
@@ -16,16 +16,16 @@ from .parts import Copy
 from .unrolling import Unrolling
 
 Question = tuple[Bit, list[Bit]]
-"""What would be wrong after the last step, and the conditions on a shortest run to it."""
+"""The formula for a violation after the last step, and the constraints that a shortest such run satisfies."""
 
 
 def causal_order(runs: Unrolling, history: History) -> Question:
-    """The last step delivers too early."""
+    """Encode a violation of CausalOrder: the last step delivers a message too early."""
     return history.too_early, list(leads_to_last(runs))
 
 
 def no_needless_delay(runs: Unrolling, history: History) -> Question:
-    """Some copy waits although all that must precede it is delivered."""
+    """Encode a violation of NoNeedlessDelay: a copy waits although its predecessors are delivered."""
     waiting = [(copy, waits_needlessly(runs, history, copy)) for copy in runs.copies if not copy.is_signal]
     wrong = runs.name("needless", disj(bit for _, bit in waiting))
     shown = {(copy.slot, copy.to): runs.name("shown", bit) for copy, bit in waiting if bit is not False}
@@ -33,15 +33,15 @@ def no_needless_delay(runs: Unrolling, history: History) -> Question:
 
 
 def waits_needlessly(runs: Unrolling, history: History, copy: Copy) -> Bit:
-    """The copy is in transit, due and not ready."""
+    """Return whether the copy is in transit and not ready, although its predecessors are delivered."""
     return conj([copy.in_transit, history.is_due(copy), neg(runs.is_ready(copy))])
 
 
 def delivery(runs: Unrolling, history: History) -> Question:
-    """A message is not delivered and nothing in transit is receivable.
+    """Encode a violation of Delivery: a message is undelivered, and no packet can be received.
 
-    The earliest undelivered copy is due, so a needless delay is part of it, unless something else is ahead of it on its
-    channel: this tells the solver where to look.
+    The earliest undelivered copy has no undelivered predecessor, so it is needlessly delayed unless another packet
+    blocks its channel. Stating this guides the solver.
     """
     left = disj(copy.in_transit for copy in runs.copies if not copy.is_signal)
     stuck = conj([left, *(neg(runs.receivable(copy)) for copy in runs.copies)])
@@ -51,7 +51,7 @@ def delivery(runs: Unrolling, history: History) -> Question:
 
 
 def minimality(runs: Unrolling, history: History) -> Question:
-    """The state of the last step's process, or a copy that it transmits, asserts other than the required facts."""
+    """Encode a violation of Minimality: the last step stores or sends other facts than the required ones."""
     last, number = runs.steps[-1], len(runs.steps)
     wrong = []
     for p in runs.processes:
@@ -72,13 +72,13 @@ def minimality(runs: Unrolling, history: History) -> Question:
 
 
 def leads_to_last(runs: Unrolling) -> Iterable[Bit]:
-    """Every step but the last has one later that depends on it."""
+    """Return the constraints that every step but the last has a later step that depends on it."""
     return (has_successor(runs, slot) for slot in runs.slots[:-1])
 
 
 def leads_to_copies(runs: Unrolling, shown: Mapping[tuple[int, int], Bit]) -> Iterable[Bit]:
-    """A copy is chosen that shows what is wrong; every step has one later that depends on it, is that which sends the
-    copy, or is the last of the process that the copy waits at."""
+    """Yield constraints that select one violating copy and make every step relevant to it: the step has a dependent
+    later step, sends the copy, or is the last step of the copy's destination."""
     which = {key: z3.Bool(f"which[{len(runs.steps)},{key[0]},{key[1]}]") for key in shown}
     yield disj(which.values())
     yield from at_most_one(which.values())
@@ -91,7 +91,7 @@ def leads_to_copies(runs: Unrolling, shown: Mapping[tuple[int, int], Bit]) -> It
 
 
 def has_successor(runs: Unrolling, slot: int) -> Bit:
-    """Whether a later step depends on this one."""
+    """Return whether a later step depends on this one."""
     return runs.name("followed", disj(runs.depends(later, slot) for later in runs.steps[slot:]))
 
 

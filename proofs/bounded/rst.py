@@ -1,4 +1,7 @@
-"""RST (`models/rst.py`): matrices of counts in unary. SENT[k, l] of a process, ST[k, l] on a copy, DELIV[k]."""
+"""Boolean encoding of the Raynal-Schiper-Toueg (RST) algorithm of `models/rst.py` for bounded model checking.
+
+SENT[k, l] (stored), ST[k, l] (carried) and DELIV[k] are unary counters. Labels such as d1 are the model's steps.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ Matrix = dict[tuple[int, int], Count]
 
 
 class RST(Algorithm):
-    """Every copy carries the sender's matrix SENT, and waits for what the matrix says was sent to its destination."""
+    """The RST algorithm: a copy carries the sender's matrix SENT and waits for the messages counted there."""
 
     name = "rst"
     encoded: ClassVar[Mapping[str, str]] = {
@@ -21,11 +24,11 @@ class RST(Algorithm):
 
     @property
     def is_symmetric(self) -> bool:
-        """Only RST-5b takes the destinations in an order."""
+        """True except under reading RST-5b, which processes the destinations in order."""
         return self.readings["RST-5"] == "a"
 
     def send(self, messages: Messages, event: Event, before: Bits) -> After:
-        """s1, s2."""
+        """Encode the send, steps s1 and s2."""
         SENT = matrix(messages, before)
         ST = as_bits(SENT)
         copies = {}
@@ -39,12 +42,12 @@ class RST(Algorithm):
         return After({**only(before, "DELIV"), **as_bits(SENT)}, copies)
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
-        """d1."""
+        """Return the delivery condition d1."""
         tested = state if self.readings["GK-19"] == "a" else copy
         return conj(is_at_most(count(tested, "M", k, at), count(state, "DELIV", k)) for k in messages.processes)
 
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
-        """d3 to d5."""
+        """Encode the delivery, steps d3 to d5."""
         SENT, ST = matrix(messages, before), matrix(messages, copy)
         counted = {"a": event.dests, "b": event.at, "c": {}}[self.readings["RST-1"]]
         order = self.readings["RST-2"]
@@ -59,37 +62,37 @@ class RST(Algorithm):
         return After({**as_bits(SENT), **row(DELIV, "DELIV")})
 
     def part(self, ST: Matrix, event: Event) -> Matrix:
-        """ST as far as d5 takes it into account."""
+        """Return the part of ST that d5 merges into SENT."""
         if self.readings["RST-6"] == "a":
             return ST
         return {(k, l): limited(number, both(event.sender[k], event.at[l])) for (k, l), number in ST.items()}
 
 
 def matrix(messages: Messages, bits: Bits, name: str = "M") -> Matrix:
-    """The counts stored as `name`."""
+    """Return the matrix of counters stored under `name`."""
     return {(k, l): count(bits, name, k, l) for k in messages.processes for l in messages.processes}
 
 
 def as_bits(cells: Matrix, name: str = "M") -> dict[Hashable, Bit]:
-    """The counts stored as `name`."""
+    """Return the bits of a matrix, keyed under `name`."""
     return {key: bit for (k, l), number in cells.items() for key, bit in stored(number, name, k, l).items()}
 
 
 def only(bits: Bits, name: str) -> dict[Hashable, Bit]:
-    """What is stored under names that begin with `name`."""
+    """Return the bits whose keys begin with `name`."""
     return {key: bit for key, bit in bits.items() if isinstance(key, tuple) and key[0] == name}
 
 
 def row(counts: Mapping[int, Count], name: str) -> dict[Hashable, Bit]:
-    """The counts stored as `name`."""
+    """Return the bits of a vector of counters, keyed under `name`."""
     return {key: bit for k, number in counts.items() for key, bit in stored(number, name, k).items()}
 
 
 def incremented(cells: Matrix, sender: Mapping[int, Bit], dests: Mapping[int, Bit]) -> Matrix:
-    """One message more from the sender to each of `dests`."""
+    """Return the matrix with one more message counted from the sender to each of `dests`."""
     return {(k, l): plus_one(number, both(sender[k], dests.get(l, False))) for (k, l), number in cells.items()}
 
 
 def maximum(left: Matrix, right: Matrix) -> Matrix:
-    """The componentwise maximum."""
+    """Return the componentwise maximum."""
     return {cell: largest(number, right[cell]) for cell, number in left.items()}

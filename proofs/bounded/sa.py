@@ -1,5 +1,8 @@
-"""SA (`models/sa.py`): M and DELIV are counts in unary. A step sends at most one extra message to each process, since
-its column is left with one entry (SA-11single a)."""
+"""Boolean encoding of the Sanchez-Alvarez (SA) algorithm of `models/sa.py` for bounded model checking.
+
+The matrix M and DELIV are unary counters. A step sends at most one extra (control) message to each process, since that
+leaves one entry in the process's column (reading SA-11single a). Labels such as d1 are the model's steps.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ Extras = dict[int, tuple[Bit, Bits]]
 
 
 class SA(Algorithm):
-    """A copy carries the matrix of constraints; extra messages replace a column of it by one entry when it fills up."""
+    """The SA algorithm: a copy carries the matrix M. When M fills up, an extra message shrinks a column."""
 
     name = "sa"
     encoded: ClassVar[Mapping[str, str]] = {
@@ -44,16 +47,16 @@ class SA(Algorithm):
 
     @property
     def is_symmetric(self) -> bool:
-        """Of columns that are as full the one of the lowest or highest process is replaced."""
+        """False: ties between equally full columns go to the lowest or highest process."""
         return False
 
     @property
     def signals_first(self) -> bool:
-        """SA-4d checks the threshold before the copies go out."""
+        """True under reading SA-4d, which checks the threshold before the copies are sent."""
         return self.readings["SA-4"] == "d"
 
     def send(self, messages: Messages, event: Event, before: Bits) -> After:
-        """u1, u2, and the threshold."""
+        """Encode the send, steps u1 and u2, and the threshold check."""
         M, extras = self.cleared(messages, event, matrix(messages, before), "before a send")
         attached = M
         for j in messages.processes:
@@ -67,11 +70,11 @@ class SA(Algorithm):
         return After(after, dict.fromkeys(messages.processes, as_bits(attached)), {**extras, **more})
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
-        """d1."""
+        """Return the delivery condition d1."""
         return conj(is_at_most(count(copy, "M", a, at), count(state, "DELIV", a)) for a in messages.processes)
 
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
-        """d2, and the threshold."""
+        """Encode the delivery, step d2, and the threshold check."""
         M, Mm = matrix(messages, before), matrix(messages, copy)
         if self.readings["SA-9"] == "a":
             Mm = {(a, d): limited(n, either(event.sender[a], neg(event.dests[d]))) for (a, d), n in Mm.items()}
@@ -83,18 +86,18 @@ class SA(Algorithm):
         return After({**as_bits(M), **row(DELIV, "DELIV")}, {}, extras)
 
     def signal_is_ready(self, messages: Messages, state: Bits, at: int, signal: Bits) -> Bit:
-        """x3: the extra message waits like any other."""
+        """Return the condition of x3: an extra message waits like any other."""
         return self.is_ready(messages, state, at, signal, {})
 
     def receive_signal(self, messages: Messages, event: Event, before: Bits, signal: Bits) -> After:
-        """x3."""
+        """Encode the receipt of an extra message, step x3."""
         if self.readings["SA-6"] not in "ad":
             return After(before)
         DELIV = {a: plus_one(count(before, "DELIV", a), event.sender[a]) for a in messages.processes}
         return After({**as_bits(matrix(messages, before)), **row(DELIV, "DELIV")})
 
     def cleared(self, messages: Messages, event: Event, M: Matrix, moment: str) -> tuple[Matrix, Extras]:
-        """The threshold: M after the extra messages that it takes now, and these."""
+        """Check the size threshold. Return the reduced matrix and the extra messages sent."""
         extras: Extras = {j: (False, {}) for j in messages.processes}
         if moment not in CHECKED[self.readings["SA-4"]]:
             return M, {}
@@ -115,11 +118,11 @@ class SA(Algorithm):
         return M, extras
 
     def extra(self, M: Matrix, j: int) -> dict[Hashable, Bit]:
-        """What the extra message to j carries: its column, of all of M only that is tested."""
+        """Return the contents of the extra message to j: column j, the only part of M that j tests."""
         return as_bits({(a, b): n for (a, b), n in M.items() if b == j})
 
     def victims(self, messages: Messages, event: Event, M: Matrix, goes_on: Bit) -> dict[int, Bit]:
-        """The column that an extra message replaces: of those with the most entries the first or the last."""
+        """Select the column to replace: the first or last of those with the most entries."""
         n = len(messages.processes)
         K = self.settings.get("K", 0) or n + 1
         over = at_least(entries(M), K + 1 if self.readings["SA-2"] == "a" else K)
@@ -136,11 +139,11 @@ class SA(Algorithm):
         }
 
     def replaced(self, event: Event, M: Matrix, victims: Mapping[int, Bit]) -> Matrix:
-        """M after the extra message."""
+        """Return M after the extra message for the selected column."""
         M = {(a, b): limited(n, neg(but(victims[b], event.at[a]))) for (a, b), n in M.items()}
         return incremented(M, event.at, victims) if self.readings["SA-6"] in "ac" else M
 
 
 def entries(M: Matrix) -> Count:
-    """The number of non-zero entries."""
+    """Return the number of non-zero entries."""
     return how_many(at_least(n, 1) for n in M.values())

@@ -1,4 +1,4 @@
-"""The search: one step more at a time, each property decided for runs of just so many steps, until it is violated."""
+"""The bounded model checking loop: unroll one more step, check each property at that depth, repeat until violated."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from .unrolling import Unrolling
 
 
 class FoundStep(NamedTuple):
-    """A step of a run that was found: process, what it does (send, receive or signal), to whom a message is sent, which
-    step transmitted what is received, and the number of the event of its process that it depends on, 0 for none."""
+    """A step of a counterexample. `kind` is send, receive or signal. `taken_from` is the step that transmitted the
+    received packet. `depends_on` numbers the event of the same process that this one depends on, or is 0."""
 
     process: int
     kind: str
@@ -31,10 +31,10 @@ class FoundStep(NamedTuple):
 
 @dataclass(frozen=True)
 class Finding:
-    """What was found of a property: violated by a shortest run, of `steps` steps, or by none of up to `steps` steps,
-    which are fewer than asked for where the search was `stopped`: by what. `seconds` went into its questions.
+    """The result for one property: a shortest counterexample of `steps` steps, or none within `steps` steps.
 
-    `happens` names what happens in some of these runs: sends, deliveries.
+    `stopped` is the reason if the search ended early, and `seconds` the time spent on this property. `happens` lists
+    the kinds of event ("sends", "deliveries") that occur in some run.
     """
 
     name: str
@@ -48,7 +48,7 @@ class Finding:
 
     @property
     def is_violated(self) -> bool:
-        """Whether a run was found."""
+        """Whether the search found a counterexample."""
         return self.run is not None
 
 
@@ -62,10 +62,10 @@ def search(
     seed: int = 0,
     on_depth: Callable[[int, str], None] = lambda depth, name: None,
 ) -> tuple[Finding, ...]:
-    """What holds of all runs of up to `steps` steps, and a shortest run to each violation.
+    """Check the properties on all runs of up to `steps` steps, with a shortest counterexample for each violation.
 
-    A property that holds for all runs of a length is a lemma for those that are longer. Without a needless delay
-    nothing is stuck, so that is asked first where Delivery is asked for.
+    A property that holds at one depth is a lemma for greater depths. A deadlock needs a needless delay, so
+    NoNeedlessDelay is checked first whenever Delivery is requested.
     """
     names = [*dict.fromkeys(properties)]
     found = _Search(algorithm, bounds, names, seed)
@@ -89,7 +89,7 @@ def search(
 
 
 class _Search:
-    """What is known so far: the violated properties, and those that are open."""
+    """The state of a search: the violated properties and those that are still open."""
 
     def __init__(self, algorithm: Algorithm, bounds: Bounds, names: Sequence[str], seed: int) -> None:
         self.names = frozenset(names)
@@ -101,7 +101,7 @@ class _Search:
         self.happens: set[str] = set()
 
     def go_on(self, steps: int, deadline: float | None, on_depth: Callable[[int, str], None]) -> None:
-        """One step more at a time. Raises Undecided."""
+        """Unroll and check one step at a time, up to `steps`. Raises Undecided."""
         runs = self.runs
         while self.open.keys() & self.names and len(runs.steps) < steps:
             runs.extend(self.history.see)
@@ -116,7 +116,7 @@ class _Search:
                     self.violated[name] = self.open.pop(name)
 
     def _look_for_events(self, deadline: float | None) -> None:
-        """Whether the last step can be a send, or a delivery: a property says nothing of runs without any."""
+        """Record whether the last step can be a send or a delivery. Without those, properties are vacuous."""
         last, solver = self.runs.steps[-1], self.runs.solver
         for what, bit in (("sends", last.sends), ("deliveries", disj(last.receives.values()))):
             if what not in self.happens:
@@ -130,7 +130,7 @@ class _Search:
 
 
 def decided(runs: Unrolling, history: History, name: str, deadline: float | None) -> tuple[FoundStep, ...]:
-    """A run of just so many steps that violates the property, an empty one if there is none. Raises Undecided."""
+    """Return a violating run of exactly the current depth, or () if there is none. Raises Undecided."""
     wrong, conditions = PROPERTIES[name](runs, history)
     solver = runs.solver
     solver.push()
@@ -146,7 +146,7 @@ def decided(runs: Unrolling, history: History, name: str, deadline: float | None
 
 
 def read(runs: Unrolling, model: Any) -> tuple[FoundStep, ...]:
-    """The run that a model of the formulas describes."""
+    """Return the run that a Z3 model describes."""
 
     def holds(bit: Any) -> bool:
         return bool(bit) if isinstance(bit, bool) else z3.is_true(model.eval(bit, model_completion=True))

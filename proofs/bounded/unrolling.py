@@ -1,8 +1,8 @@
-"""Runs of a bounded number of steps as formulas: who acts in each step, what is sent to whom, what is received.
+"""Boolean encoding of all runs of a bounded length: who acts in each step, and what is sent and received.
 
-Nothing is enumerated: a model of the formulas is a run. Of runs that differ only in the order of independent steps one
-is kept, the least in the order of the processes, and of runs that differ only in the names of processes some are left
-out where the algorithm has none of them in its steps. Neither hides a violation, and none is found later for it.
+Each model of the formulas is a run. Partial-order reduction keeps one ordering of independent steps, the least by
+process number. Symmetry reduction omits some renamings of processes if the algorithm is symmetric. Neither reduction
+hides a violation or lengthens the shortest counterexample.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from .parts import Bounds, Copy, Taken
 
 
 class Unrolling:
-    """The formulas of all runs of `len(steps)` steps; `extend` adds a step."""
+    """A solver that holds the formulas for all runs of `len(steps)` steps. `extend` adds a step."""
 
     def __init__(self, algorithm: Algorithm, bounds: Bounds, seed: int = 0) -> None:
         self.algorithm = algorithm
@@ -52,28 +52,28 @@ class Unrolling:
 
     @property
     def processes(self) -> range:
-        """The processes, 1..n."""
+        """The process numbers, 1 to n."""
         return range(1, self.bounds.processes + 1)
 
     @property
     def slots(self) -> range:
-        """The steps before the one that is being added, or all of them."""
+        """The numbers of all steps, except one that is still being added."""
         return range(1, len(self.steps) + 1)
 
     def step(self, slot: int) -> Taken:
-        """A step by its number, from 1."""
+        """Return the step with this number, counted from 1."""
         return self.steps[slot - 1]
 
     def to(self, slot: int, d: int) -> Bit:
-        """Whether the step sends a message that is addressed to d."""
+        """Return whether the step sends a message to d."""
         return self.step(slot).dests[d]
 
     def acts(self, slot: int, p: int) -> Bit:
-        """Whether the step is one of p."""
+        """Return whether process p takes the step."""
         return self._current(slot).at[p]
 
     def same_sender(self, slot: int, other: int) -> Bit:
-        """Whether both steps send, and are of one process."""
+        """Return whether both steps are sends of the same process."""
         pair = (min(slot, other), max(slot, other))
         if pair not in self._same:
             a, b = map(self._current, pair)
@@ -87,13 +87,13 @@ class Unrolling:
         return self.step(slot)
 
     def require(self, conditions: Iterable[Bit]) -> None:
-        """Runs are those in which these hold."""
+        """Add constraints that every run must satisfy."""
         for condition in conditions:
             if condition is not True:
                 self.solver.add(condition)
 
     def name(self, prefix: str, formula: Bit) -> Bit:
-        """A name for the formula, which keeps what is built on it small."""
+        """Return a variable defined as the formula, so that formulas built on it stay small."""
         if isinstance(formula, bool) or z3.is_const(formula):
             return formula
         key = formula.get_id()
@@ -104,11 +104,11 @@ class Unrolling:
         return self._names[key]
 
     def named(self, prefix: str, bits: Bits) -> dict[Any, Bit]:
-        """Names for all of them."""
+        """Apply `abbreviate` to each value, dropping those known to be false."""
         return {key: self.name(prefix, bit) for key, bit in bits.items() if bit is not False}
 
     def is_ready(self, copy: Copy) -> Bit:
-        """Whether the delivery condition of a copy holds now, whatever the channel says."""
+        """Return whether the copy's delivery condition holds now, ignoring the channel order."""
         key = (len(self.steps), copy.slot, copy.to, copy.is_signal)
         if key not in self._ready:
             state = self.states[copy.to]
@@ -120,7 +120,7 @@ class Unrolling:
         return self._ready[key]
 
     def may_pass(self, copy: Copy) -> Bit:
-        """Whether the channel lets the copy be received before those that were transmitted earlier there."""
+        """Return whether the channel lets the copy be received, given the older packets in it."""
         if self.bounds.channel == "unordered":
             return True
         conditions = []
@@ -136,11 +136,11 @@ class Unrolling:
         return copy.slot, copy.is_signal != self.algorithm.signals_first
 
     def receivable(self, copy: Copy) -> Bit:
-        """Whether the copy may be received now."""
+        """Return whether the copy can be received now."""
         return conj([copy.in_transit, self.is_ready(copy), self.may_pass(copy)])
 
     def extend(self, on_step: Callable[[Taken], None] = lambda taken: None) -> None:
-        """Add a step. `on_step` is told of it before its effect."""
+        """Add a step. `on_step` is called with it before its effect is applied."""
         number = len(self.steps) + 1
         taken = self._some_step(number)
         self._adding = taken
@@ -163,7 +163,7 @@ class Unrolling:
         )  # fmt: skip
 
     def _well_formed(self, taken: Taken) -> Iterable[Bit]:
-        """One process, one thing that it does, destinations as the bounds have them."""
+        """Yield the constraints: one process, one kind of event, and destinations within the bounds."""
         yield from exactly_one(taken.at.values())
         yield from exactly_one([taken.sends, *taken.receives.values(), *taken.takes_signal.values()])
         for d, bit in taken.dests.items():
@@ -187,7 +187,7 @@ class Unrolling:
                 yield either(taken.sends, same(bit, rule))
 
     def _possible(self, taken: Taken) -> Iterable[Bit]:
-        """What is received is in transit to the process, ready, and not behind others on its channel."""
+        """Yield the constraints that a received packet is in transit, ready, and not blocked by its channel."""
         for slots, is_signal in ((taken.receives, False), (taken.takes_signal, True)):
             for slot, bit in slots.items():
                 for copy in self.copies:
@@ -195,8 +195,8 @@ class Unrolling:
                         yield implies(both(bit, taken.at[copy.to]), self.receivable(copy))
 
     def _is_least(self, taken: Taken) -> Iterable[Bit]:
-        """Of runs with the same computation the one in which a step of a process never comes after a step of a larger
-        one that it could be moved ahead of; the first process is 1 where names do not matter."""
+        """Yield the constraints of the reductions: a step never follows a step of a higher-numbered process that it
+        could be moved ahead of, and process 1 acts first if the algorithm is symmetric."""
         number = len(self.steps) + 1
         if number == 1:
             if self.algorithm.is_symmetric:
@@ -213,12 +213,12 @@ class Unrolling:
                     yield implies(both(earlier.at[p], taken.at[q]), held)
 
     def depends(self, taken: Taken, slot: int) -> Bit:
-        """Whether a step cannot change places with an earlier one: the same process, or what it receives is from it."""
+        """Return whether a step depends on an earlier one: it has the same process, or receives from it."""
         own = disj(both(self.step(slot).at[p], taken.at[p]) for p in self.processes)
         return either(own, taken.takes_from(slot))
 
     def _take(self, number: int, taken: Taken) -> None:
-        """The state after the step."""
+        """Encode the states and packets after the step."""
         before = selected((taken.at[p], self.states[p]) for p in self.processes)
         before = self.named("before", before)
         sent = self.algorithm.send(self, self._sending(number, taken), before)
@@ -266,7 +266,7 @@ class Unrolling:
         )
 
     def _taken(self, taken: Taken, is_signal: bool) -> Bits:
-        """The contents of what is received."""
+        """Return the contents of the packet that the step receives."""
         slots = taken.takes_signal if is_signal else taken.receives
         mine = [copy for copy in self.copies if copy.is_signal == is_signal]
         contents = selected((both(slots[copy.slot], taken.at[copy.to]), copy.contents) for copy in mine)
