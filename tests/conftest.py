@@ -1,8 +1,8 @@
-"""Which tests run, and what they share: one browser and one Spark session, the modules of the folder `common`.
+"""Pytest configuration: selection of slow tests, and the shared browser and Spark session.
 
-What takes long is marked in the test itself: `@pytest.mark.sweep` is about the whole test, `@pytest.mark.sweep("ID")`
-about the case with this id, as is `pytest.param(..., marks=pytest.mark.sweep)`. Marked tests run with
-`pytest -m sweep`, and whenever they are named: `pytest PATH::TEST`.
+Slow tests have the mark `sweep`. `@pytest.mark.sweep` marks a whole test; `@pytest.mark.sweep("ID")` and
+`pytest.param(..., marks=pytest.mark.sweep)` mark one case. Marked tests run with `pytest -m sweep`, and whenever they
+are named: `pytest PATH::TEST`. Shared helpers are in the folder `common`.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 """Commands that are started in the background ignore Ctrl-C, and so would all that tests start."""
 
 DEFAULT = "not sweep"
-"""The marks that pyproject.toml asks for."""
+"""The mark expression that pyproject.toml sets."""
 SIZE = ("processes", "sends")
 
 
@@ -42,7 +42,7 @@ def pytest_configure() -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Read the ids of marks, and keep marked tests that the command names."""
+    """Apply `sweep` marks that name case ids, and keep slow tests that the command line names."""
     _mark_cases(items)
     named = [argument for argument in config.args if "::" in argument]
     if named and config.option.markexpr == DEFAULT:
@@ -54,7 +54,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def pytest_make_parametrize_id(val: object) -> str | None:
-    """Bounds are named by what they say, such as "processes=3, sends=2, channel=fifo"."""
+    """Return a readable test id for `Bounds`, such as "processes=3, sends=2, channel=fifo"."""
     if not isinstance(val, Bounds):
         return None
     values = {field.name: (getattr(val, field.name), field.default) for field in fields(val)}
@@ -63,13 +63,13 @@ def pytest_make_parametrize_id(val: object) -> str | None:
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> one_spark.Scheduling:
-    """Say which tests run in one process."""
+    """Return the scheduler that puts all tests of the shared Spark session on one worker."""
     return one_spark.Scheduling(config, log)
 
 
 @pytest.fixture(scope="module")
 def spark(tmp_path_factory: pytest.TempPathFactory) -> SparkSession:
-    """The session that explorations share, for the files that `one_spark` names."""
+    """The shared Spark session, for the test files listed in `shared_spark`."""
     return one_spark.session(tmp_path_factory.mktemp("default"), tmp_path_factory.getbasetemp())
 
 
@@ -95,7 +95,7 @@ def browser() -> Iterator[Any]:
 
 
 def _mark_cases(items: Iterable[pytest.Item]) -> None:
-    """Take the mark from the cases that it does not name. A mark that names no case is an error."""
+    """Remove `sweep("ID")` from the cases that it does not name. An unknown id is an error."""
     cases: dict[str, set[str]] = {}
     marks: dict[str, set[str]] = {}
     for item in items:

@@ -1,4 +1,4 @@
-"""The command line: exit codes, one-line errors, and what goes to which stream."""
+"""Tests of the command line: exit codes, one-line errors, and the use of stdout and stderr."""
 
 import json
 import os
@@ -19,7 +19,7 @@ SCENARIOS = Path(__file__).parent / "scenarios"
 
 
 def error_of(capsys, *arguments):
-    """The exit code and the one line on standard error; nothing goes to standard output."""
+    """Run a failing command; return its exit code and its one line of stderr. Stdout must be empty."""
     code = run(arguments)
     out, err = capsys.readouterr()
     err = err.lstrip("\n")  # after Ctrl-C the terminal still stands behind ^C

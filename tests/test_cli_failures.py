@@ -1,4 +1,7 @@
-"""What fails takes nothing else with it: results, children, and standard output."""
+"""Tests that the command line survives failures: full disks, closed pipes, faulty models and signals.
+
+Results that are already computed must still be printed and written.
+"""
 
 import json
 import os

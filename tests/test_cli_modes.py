@@ -1,4 +1,4 @@
-"""The commands as a newcomer meets them: a short list in groups, modes instead of more commands, completion."""
+"""Tests of the command line's layout: modes that replace hidden commands, grouped help, shell completion."""
 
 import json
 import re
@@ -11,7 +11,7 @@ from precede.checker.cli.help_pages import COMMAND_GROUPS, OPTION_GROUPS
 from precede.models.catalog import CLASSES
 
 MEASURED = re.compile(r'"\w*(seconds|memory|factor)\w*": [\d.e-]+|"explanation": .*')
-"""Differs between two runs: measurements, and which of several shortest counterexamples Z3 picks."""
+"""JSON fields that differ between runs: measurements, and which shortest counterexample Z3 picks."""
 
 
 def said(line, capsys):

@@ -1,4 +1,4 @@
-"""What a result says to people: verdicts with their bounds, progress on terminals only, files whole or not at all."""
+"""Tests of the text output: verdicts with their bounds, the progress line, TLC tables, and atomic file writes."""
 
 import io
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""The commands that run TLC: comparison, demonstration, benchmark."""
+"""Tests of the commands that run the TLA+ model checker TLC: `tlc`, `demo` and `bench`."""
 
 import json
 import shutil

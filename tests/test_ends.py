@@ -1,4 +1,7 @@
-"""However a user's code ends, the command ends with one line and an exit code that is not 0, and one signal ends it."""
+"""Tests of how a command ends when a user's model raises, exits or never returns.
+
+The command must print a one-line error and exit with a nonzero code, and a single signal must stop it.
+"""
 
 import os
 import signal
@@ -48,7 +51,7 @@ LOOP = "while True: pass"
 
 @pytest.fixture
 def ending(tmp_path, monkeypatch):
-    """Makes a model that ends in this place and in this way."""
+    """A factory of models that run the statement `how` at the location `where`."""
 
     def make(where, how):
         monkeypatch.setenv("WHERE", where)

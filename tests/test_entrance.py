@@ -1,4 +1,4 @@
-"""`from precede import check`: the command as a function, with a class, an instance, a name or a file."""
+"""Tests of `precede.check`, the Python counterpart of the command: models, options, results and signals."""
 
 import signal
 import subprocess
@@ -24,7 +24,7 @@ class Count(NamedTuple):
 
 @dataclass(frozen=True)
 class Eager(Model):
-    """Delivers what arrives, whatever it had to wait for."""
+    """Delivers every message on arrival, ignoring causal order."""
 
     title = "no order at all"
 
@@ -45,7 +45,7 @@ def test_a_model_may_be_given_as_class_instance_file_or_name(model):
     assert (
         result.properties["CausalOrder"].trace_length == len(result.trace.steps) == 3
     )  # the second message overtakes the first
-    assert result.json["judged"]["deliveries"] == 48  # told apart by light pasts
+    assert result.json["judged"]["deliveries"] == 48  # counted at the light abstraction level
 
 
 def test_a_failed_assertion_shows_the_counterexample():

@@ -1,4 +1,4 @@
-"""Every JSON that precede writes has a format in checker/formats/, and exactly the fields that it describes."""
+"""Tests that every JSON document that precede writes has a declared format and exactly that format's fields."""
 
 import json
 import shutil
@@ -20,7 +20,7 @@ needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java he
 
 
 def assert_described(value, fields, prefix=""):
-    """Every object has the fields described below `prefix`; what has none described there is free."""
+    """Assert that objects have exactly the fields declared below `prefix`, if any are declared."""
     below = {path.removeprefix(prefix) for path in fields if path.startswith(prefix)}
     names = {rest for rest in below if rest.isidentifier()}
     if not names or value is None:
@@ -94,7 +94,7 @@ def test_the_trace_of_a_scenario_has_a_waiting_copy_and_the_script(capsys, tmp_p
 
 
 def own_property(folder):
-    """Violated once process 3 has delivered something, which in the triangle is after m3 has waited."""
+    """Write a property that fails once process 3 delivers: in the triangle, after m3 has waited."""
     (folder / "own.py").write_text("def none_at_3(process, past):\n    return process != 3 or not past.delivered\n")
     return f"{folder / 'own.py'}:none_at_3"
 
@@ -148,7 +148,7 @@ def test_the_benchmark_writes_its_format():
 
 
 def test_formats_are_named_in_one_file_only():
-    """But for the file of `--keep`, which is read by nobody but the command that wrote it."""
+    """An exception is the file of `--keep`, which only the command that wrote it reads."""
     named = {path.name for path in (ROOT / "checker").rglob("*.py") if '"format": ' in path.read_text()}
     assert named == {"parts.py", "keeping.py", "accounts.py"}  # the last names the format of a log
 

@@ -1,4 +1,7 @@
-"""`precede growth` has a table wherever one engine has an answer, and measures searches, not the compiler."""
+"""Tests of `precede growth` and `precede bench`, mostly with fake measurements.
+
+The table must appear if at least one engine gives a result, and timings must exclude kernel compilation.
+"""
 
 import json
 import sys
@@ -15,7 +18,7 @@ ANSWER = {"verdict": "holds", "stopped": None, "complete": True, "local_states":
 
 @pytest.fixture
 def answers(monkeypatch):
-    """What a measured check gives, by engine; and the commands that were measured."""
+    """Fake measurements: a dict of results by engine to fill in, and the list of measured commands."""
     given, asked = {}, []
 
     def run_child(command, complete=True):

@@ -1,4 +1,4 @@
-"""The rule of checker/README.md: a room imports only rooms that stand before it."""
+"""Tests of the layering: a package imports only earlier packages, and there are no import cycles."""
 
 import ast
 import re
@@ -17,7 +17,7 @@ MODULES = {
 
 
 def imported_by(path):
-    """The modules that a file imports: at its top, inside functions, and for types only."""
+    """Yield the modules that a file imports: at its top, inside functions, and for types only."""
     package = ["precede", *path.parent.relative_to(ROOT).parts]
     for node in ast.walk(ast.parse(path.read_text())):
         if isinstance(node, ast.Import):
@@ -40,7 +40,7 @@ def room_of(module):
 
 @cache
 def rooms():
-    """The rooms in the order of the manual's table."""
+    """Return the packages in the order of the manual's table."""
     section = (ROOT / "checker/README.md").read_text().split("## Rooms\n")[1].split("\n## ")[0]
     cells = [line.split("|")[1] for line in section.splitlines() if line.startswith("| `")]
     return re.findall(r"`(\w+)(?:\.py|/)`", " ".join(cells))

@@ -1,4 +1,4 @@
-"""The wheel, the sdist and a git URL each install a precede that works away from the checkout."""
+"""Tests of packaging: the wheel, the sdist and a git URL each install a precede that works outside the checkout."""
 
 import re
 import shutil

@@ -1,4 +1,7 @@
-"""The main commands without the functions that macOS and Windows lack. The systems themselves are not tried."""
+"""Tests that the main commands run without the functions that macOS and Windows lack.
+
+A `sitecustomize` module removes these functions; no test runs on the real systems.
+"""
 
 import os
 import subprocess

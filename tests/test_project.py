@@ -1,4 +1,4 @@
-"""Facts about the project as a whole: packaging, portability, test selection."""
+"""Tests of the repository as a whole: the package list, machine-specific paths, and the selection of slow tests."""
 
 import re
 import subprocess

@@ -1,6 +1,6 @@
-"""The README and the manuals are true: their files exist, their commands run, and print and exit as they say.
+"""Tests of the README and the manuals: their files exist, and their commands print and exit as shown.
 
-Commands marked as long run in the sweep. They share one Spark session; all commands of a page share a folder.
+Commands marked as long run with `pytest -m sweep` and share one Spark session. A page's commands share a folder.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ LONG = [
 
 @pytest.fixture(scope="module")
 def folders(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
-    """For each page the folder of its reader, with the files that the page shows."""
+    """A working folder for each page, with the files that the page shows."""
     found = {}
     for page, text in PAGES.items():
         found[page] = tmp_path_factory.mktemp("reader")

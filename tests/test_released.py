@@ -1,4 +1,4 @@
-"""Programs written for a released version still run, and the files that it wrote still open."""
+"""Tests of backward compatibility: released imports and programs still work, and released files still open."""
 
 import json
 import subprocess
@@ -56,7 +56,7 @@ def test_an_exported_program_runs_without_a_warning():
 
 
 def differences(old, new, path=""):
-    """The fields of an old document that have another value in the new one."""
+    """Return the paths of the old document's fields that have another value in the new one."""
     if not isinstance(old, dict):
         return [] if old == new else [path]
     return [found for name in old for found in differences(old[name], new[name], f"{path}/{name}")]

@@ -1,4 +1,4 @@
-"""The files and folders that release 90b4871 wrote still open, and its commands keep their flags."""
+"""Tests that files and folders written by release 90b4871 still open, and that its commands keep their flags."""
 
 import json
 import os

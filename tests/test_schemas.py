@@ -1,4 +1,4 @@
-"""The formats of all JSON are frozen: a field goes only with a new version of its format."""
+"""Tests of the frozen JSON schemas: removing a field requires a new version of its format."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def test_the_frozen_formats_are_those_of_the_code():
 
 
 def changed(version=0, fields=()):
-    """The current formats, of precede-result the version raised and fields gone."""
+    """Return the current schemas, with precede-result's version raised and `fields` removed."""
     found = deepcopy(schemas.current())
     found["formats"]["precede-result"]["version"] += version
     for field in fields:

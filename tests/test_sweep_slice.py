@@ -1,4 +1,4 @@
-"""The slice of the sweep that continuous integration runs."""
+"""Tests of `.ci/sweep_slice.py`, which runs a shuffled sample of the slow (`sweep`) tests within a time budget."""
 
 import runpy
 import subprocess

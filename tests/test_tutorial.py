@@ -1,4 +1,4 @@
-"""The tutorial is true: its files are written, its commands run, and they print and exit as it says."""
+"""Tests of the tutorial: write the files that it shows, run its commands, and compare output and exit codes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ CONSOLE = [place for place, (kind, _) in enumerate(BLOCKS) if kind == "console"]
 
 
 def files_before(place: int) -> dict[str, str]:
-    """The files of a reader who has come to block `place`; a block starts a file, continues it, or replaces its end."""
+    """Return the reader's files at block `place`. A block starts a file, continues it, or replaces its end."""
     files: dict[str, str] = {}
     for kind, content in BLOCKS[:place]:
         if kind == "python":

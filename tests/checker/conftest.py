@@ -1,4 +1,4 @@
-"""Java as a shell script."""
+"""A fixture that replaces `java` with a shell script, so that tests of the TLC runner need no JVM."""
 
 import os
 

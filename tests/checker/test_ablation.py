@@ -1,4 +1,7 @@
-"""Ablation: what a statement taken out becomes, and what the steps of known algorithms are needed for."""
+"""Tests of `precede ablate`, which removes one labelled step of a model at a time and checks what then fails.
+
+The first tests cover the rewriting of source code; the others, the results for built-in and user models.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ from precede.checker.trace.replay import replay
 
 
 def cut(source: str, label: str = "s1") -> tuple[Any, tuple[str, ...]]:
-    """The function `f` of a module without a step, and what was left as it is."""
+    """Return the function `f` of `source` without the step `label`, and notes on statements that had to stay."""
     step = next(s for s in labelled_steps(source, "module.py", set()) if s.label == label)
     found = without(source, "module.py", step)
     names: dict[str, Any] = {}
@@ -133,7 +136,7 @@ def test_the_other_statements_and_the_line_numbers_stay() -> None:
 def ablated(
     name: str, sends: int = 3, readings: tuple[str, ...] = (), limits: Limits | None = None
 ) -> dict[str, StepTakenOut]:
-    """label -> what was found, of 3 processes."""
+    """Ablate a model with 3 processes and return the result for each step label."""
     bounds = Bounds(processes=3, sends=sends, dests=load_model(name).model.load, channel=load_model(name).model.channel)
     calls = ModelCalls(load_model(name, readings), bounds)
     ablation = Ablation(calls, bounds, default_properties(calls), limits or Limits())

@@ -1,4 +1,7 @@
-"""Properties that compare processes: the searches agree with plain runs, and the order of deliveries counts."""
+"""Tests of properties that compare processes: TotalOrder, Agreement and user properties of the global state.
+
+The oracle is a plain breadth-first enumeration of `Run` objects, which does not use the search engine.
+"""
 
 from copy import copy
 
@@ -13,7 +16,7 @@ from precede.checker.trace.replay import replay
 
 
 def plain_runs(model, **options):
-    """Every state with its order of deliveries, and its depth, breadth first and without the engine."""
+    """Yield (depth, run) for each distinct state and order of deliveries, breadth first and without the engine."""
     question = ask(model, **options)
     level, seen, depth = [Run(question.calls, question.bounds)], set(), 0
     while level:

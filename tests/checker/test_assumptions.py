@@ -1,4 +1,7 @@
-"""The kept table of assumptions: what it says, and that computing it again says the same."""
+"""Tests of `precede assumptions` and its stored table of each model's verdict under each channel type and fault.
+
+The tests check the table's contents, and that recomputing a row gives the stored cells.
+"""
 
 import json
 from dataclasses import replace
@@ -120,7 +123,7 @@ def test_the_bound_is_three_sends_for_channels_and_two_with_faults():
 
 
 def found(stopped=None, transitions=1, **lengths):
-    """A result with these counterexamples; a length of None is a property that is undecided."""
+    """Return a result with counterexamples of these lengths; None marks an undecided property."""
     schedule = SendEvent(1, frozenset({2}))
     properties = [
         PropertyResult(

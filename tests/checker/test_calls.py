@@ -1,4 +1,4 @@
-"""The contract of a model, and what a model that breaks it is told."""
+"""Tests of `ModelCalls`, which enforces the contract of a model's methods, and of its error message for each breach."""
 
 from __future__ import annotations
 

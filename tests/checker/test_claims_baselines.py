@@ -1,4 +1,8 @@
-"""The claims about the baselines: they hold for the default models, and what breaks each."""
+"""Tests of the papers' claims about the baseline algorithms (vector clocks, BSS, Birman-Joseph, Psync).
+
+Each claim is evaluated on all states that the reference explorer reaches. It holds for the default model; the tests
+list the readings (interpretations of ambiguous steps) that refute it, with the length of a shortest run.
+"""
 
 from __future__ import annotations
 

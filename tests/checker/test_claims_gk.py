@@ -1,4 +1,8 @@
-"""The claims of Gambhire and Kshemkalyani: which hold of Figure 3, which of its repair, and what breaks the others."""
+"""Tests of the claims of Gambhire and Kshemkalyani (GK), for their algorithm (Figure 3) and for its repair.
+
+Claims are evaluated on all states that the reference explorer reaches, under several readings (interpretations of
+ambiguous steps). Expected results map each false claim to the length of a shortest counterexample.
+"""
 
 from __future__ import annotations
 
@@ -28,10 +32,10 @@ from scripted_run import followed, receive, send
 
 IDS = claims_in(gk)
 FIGURE_3 = {"L1": 2, "PR1": 3, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3, "L4-msg-own": 1}
-"""The claims that Figure 3 does not keep, and the steps of a shortest run to where."""
+"""The claims that are false for Figure 3, each with the length of a shortest counterexample."""
 REPAIRED = GK(own_message="d", vectors="c", internal_step="b")
 NEVER = {"L1": 2, "L4-msg-own": 1}
-"""Those that no reading keeps: Lemma 1 at deliveries, and Lemma 4 at E6 with the message that E7 counts later."""
+"""Claims false under every reading: Lemma 1 at deliveries, and Lemma 4 at E6 with the message that E7 counts later."""
 UNICAST: dict[str, Any] = {"sends": 3, "dests": "unicast"}
 
 

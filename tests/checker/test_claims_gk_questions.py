@@ -1,4 +1,9 @@
-"""Gambhire and Kshemkalyani: other readings of definitions and lemmas (GK-6 to GK-18), and what is left (GK-20)."""
+"""Tests of alternative readings of Gambhire and Kshemkalyani's definitions and lemmas (GK-6 to GK-18), and of the
+needless waits that their algorithm still has (GK-20).
+
+Claims are evaluated on all states that the reference explorer reaches. The constants map each false claim to the length
+of a shortest counterexample.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The claims of Jang et al. about states, copies and steps: which hold, which do not, and what breaks the others."""
+"""Tests of the claims of Jang et al. about states, packets and steps.
+
+Claims are evaluated on all states that the reference explorer reaches, under each reading (interpretation of an
+ambiguous step), and on hand-made values that must refute them.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from reference_explorer import Found, explored
 
 IDS = claims_in(jang)
 FALSE = {"C-J-B1": 3, "C-J-I4": 4}
-"""The claims that the default reading does not keep, and the steps of a shortest run to where."""
+"""The claims that are false under the default reading, each with the length of a shortest counterexample."""
 
 
 @cache

@@ -1,4 +1,5 @@
-"""Jang et al.: what each step removes (J-15), the steps of the proofs (J-17, J-18), counts and bytes (J-20)."""
+"""Tests of Jang et al.'s algorithm in detail: the facts that each step removes (J-15), the steps of their proofs (J-17,
+J-18), and packet sizes (J-20). The states come from the reference explorer."""
 
 from __future__ import annotations
 

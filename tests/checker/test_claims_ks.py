@@ -1,4 +1,8 @@
-"""The claims of Kshemkalyani and Singhal about states, copies and steps: which hold, and what breaks them."""
+"""Tests of the claims of Kshemkalyani and Singhal (KS) about states, packets and steps, for KS and its variants.
+
+Claims are evaluated on all states that the reference explorer reaches, under several readings (interpretations of
+ambiguous steps). Expected results map each false claim to the length of a shortest counterexample.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Kshemkalyani and Singhal: sufficient condition 1 (KS-11), SND(3) (KS-12), entries (KS-17b), between steps (KS-21)."""
+"""Tests of ambiguous statements of Kshemkalyani and Singhal: sufficient condition 1 (KS-11), step SND(3) (KS-12), log
+entries (KS-17b), and invariants between substeps (KS-21).
+
+Claims are evaluated on all states that the reference explorer reaches. The constants map each false claim to the length
+of a shortest counterexample.
+"""
 
 from __future__ import annotations
 

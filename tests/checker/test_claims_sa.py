@@ -1,4 +1,8 @@
-"""The claims of Sanchez and Alvarez about states, copies and steps: that they hold, and what breaks each of them."""
+"""Tests of the claims of Sanchez and Alvarez (SA) about states, packets and steps.
+
+The claims hold on all states that the reference explorer reaches. Other readings (interpretations of ambiguous steps)
+and mutated values must refute them.
+"""
 
 from __future__ import annotations
 

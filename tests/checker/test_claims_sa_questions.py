@@ -1,4 +1,5 @@
-"""Sanchez and Alvarez: encodings of the matrix (SA-19), and what the merge brings back (SA-10)."""
+"""Tests of the sizes of three encodings of Sanchez and Alvarez's matrix (SA-19), and of zeroed entries that a merge
+restores (SA-10)."""
 
 from __future__ import annotations
 

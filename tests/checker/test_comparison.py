@@ -1,4 +1,5 @@
-"""Two algorithms in the same schedules: which facts, sizes and deliveries they share, and the smallest differences."""
+"""Tests of `precede compare`, which runs two algorithms on the same schedules and finds the shortest run in which their
+facts, packet sizes or deliveries differ."""
 
 import json
 import re

@@ -1,4 +1,5 @@
-"""A verdict rests on what happened in the runs explored: nothing sent or delivered is never "holds"."""
+"""Tests of vacuity detection: a property is "incomplete", never "holds", if the runs lack the sends or deliveries that
+it is about. Also tests of the event counts and the depth that a result reports."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""A long search says what it will cost; a short one does no work for that."""
+"""Tests of the time and memory estimate that a long search prints. A short search must not compute one."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Identity by type and structure, set order, hidden state, and verified symmetry."""
+"""Tests that model values are compared by type and structure, not by `==`, and that the checker detects dependence on
+set order, hidden state, and false symmetry."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Step labels: what counts as one, and what is counted."""
+"""Tests of step labels, comments such as `# R1` in a model: which comments are labels, and how often each labelled
+statement is counted as executed, as waiting or as changing a value."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Models by name, a user's own class, and what a wrong one is told."""
+"""Tests of loading a built-in model by name or a user's class from a file, and of the error message for each
+mistake."""
 
 from __future__ import annotations
 

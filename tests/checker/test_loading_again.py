@@ -1,4 +1,5 @@
-"""Models that are loaded several times, in threads and beside a second process: each one keeps working."""
+"""Tests that models still work when they are loaded repeatedly, in threads, or with a helper process for model
+calls."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Properties by name, and a user's own."""
+"""Tests of selecting built-in properties by name and loading a user's property functions, with their error messages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Properties and hints with the same `__name__` stay apart."""
+"""Tests that property functions with the same `__name__` get distinct names and separate verdicts."""
 
 from functools import partial
 

@@ -1,4 +1,4 @@
-"""What the verdicts on single properties make of the whole."""
+"""Tests of how the verdicts of single properties combine into the overall verdict and exit code."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Executing one run: which events the bounds, the channel and the model allow, and what a step does."""
+"""Tests of `Run`, the step-by-step semantics: which events the bounds, channel and model enable, and their effects."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Two independent executions of the same system: the compiled engine, and runs step by step."""
+"""Cross-check of the compiled search engine against an enumeration of `Run` objects: both must count the same states
+and transitions, and the engine's counterexamples must replay."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Random walks: the reference explorer and a run have the same states, steps and verdicts."""
+"""Cross-check of `Run` against the reference explorer: along random walks, both must have the same successor states and
+the same violations."""
 
 from __future__ import annotations
 

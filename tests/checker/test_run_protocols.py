@@ -1,4 +1,5 @@
-"""Runs of models with signals, buffers, joint steps and restarts: what is possible, why not, and what it does."""
+"""Tests of `Run` with signals (control messages), buffers, joint steps and faults: which events are enabled, what they
+do, and why the others are refused."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Scenario files: what they say, what they refuse, and which runs follow them."""
+"""Tests of scenario files, which script the sends and arrivals of a run: parsing, errors, and the runs they allow."""
 
 from __future__ import annotations
 

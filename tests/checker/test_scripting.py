@@ -1,4 +1,5 @@
-"""The scripted scenario of a trace: exploring all runs that follow it finds the violation of the trace."""
+"""Tests of `precede trace scenario`, which turns a trace into a scenario file. The recorded run must follow that
+scenario, and exploring the scenario must find the trace's violation again."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Directed search finds planted and known violations of four and five processes, again and again the same ones."""
+"""Tests of guided random search (`precede seek`): it finds planted and known bugs with up to five processes, and the
+same seed gives the same runs."""
 
 from __future__ import annotations
 
@@ -198,7 +199,7 @@ def walk_of(calls: ModelCalls, bounds: Bounds, properties: tuple[str, ...], seed
 
 
 def first_broken(loaded: Any, bounds: Bounds, schedule: tuple[Event, ...], property: str) -> int | None:
-    """The steps to the first state that is wrong as a whole."""
+    """Return the number of steps to the first state that fails a full check of the property, or None."""
     of = Run(ModelCalls(loaded, bounds), bounds)
     for number, event in enumerate(schedule, 1):
         of.apply(event)

@@ -1,4 +1,4 @@
-"""Readings by id."""
+"""Tests of `--reading`, which selects an interpretation of an ambiguous step by id (such as KS-2a), and its errors."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""A violating run is made smaller, keeps its violation, and nothing more can be left out of it."""
+"""Tests of counterexample shrinking: the smaller run still violates the property and is locally or provably minimal.
+
+A size is a tuple (processes, sends, steps, destinations).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""`check --silence`: how long a process can be kept from sending."""
+"""Tests of `check --silence`, which measures sender starvation: for how many rounds a process can be kept from
+sending."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sizes of control information over everything that is in transit at a bound."""
+"""Tests of `precede sizes`, which measures the control information of all packets that are reachable within a bound."""
 
 import json
 from collections import Counter

@@ -1,4 +1,4 @@
-"""SPIN explores the same states as precede, and `precede bench` measures it."""
+"""Tests of `precede bench --against spin`. SPIN must count the same states as precede on the Promela models."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Restarts, own copies, rendezvous and losses mean what models/README.md says, in every engine."""
+"""Tests that every engine implements the documented semantics of restarts, self-addressed messages, rendezvous and
+losses."""
 
 import pickle
 import sys

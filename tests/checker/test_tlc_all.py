@@ -1,4 +1,5 @@
-"""`precede tlc --all`: a row as soon as a run is decided, an end as soon as it is asked for, and no Java left over."""
+"""Tests of `precede tlc --all` with a fake Java: each result is printed at once, and a signal stops the command without
+leaving a Java process behind."""
 
 from __future__ import annotations
 
@@ -27,7 +28,7 @@ SMALL, LARGE, *_ = (run for run in manifest() if run.model == "ses")
 
 
 def found(listed_run):
-    """TLC that finds what the manifest says."""
+    """Return TLC output with the counts that the manifest lists for this run."""
     generated, distinct = listed_run.transitions + 1, listed_run.states
     counts = f"{generated} states generated, {distinct} distinct states found, 0 states left on queue."
     depth = f"The depth of the complete state graph search is {listed_run.depth + 1}."

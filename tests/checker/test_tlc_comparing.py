@@ -1,4 +1,4 @@
-"""Our result beside TLC's, our states as the values of the specification, and TLC's files of states."""
+"""Tests of comparing precede with TLC: results, the mapping of states to TLA+ values, and TLC's state dumps."""
 
 from __future__ import annotations
 

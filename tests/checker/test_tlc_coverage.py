@@ -1,4 +1,4 @@
-"""TLC's coverage report becomes one line for each action that a reader knows."""
+"""Tests of parsing TLC's coverage report into one count for each named action of the specification."""
 
 from __future__ import annotations
 

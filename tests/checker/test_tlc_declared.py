@@ -1,4 +1,5 @@
-"""TLC is asked only what its specification has a word for; anything else would silently be another question."""
+"""Tests that `precede tlc` accepts exactly the readings and bounds that a TLA+ specification declares. With any other,
+TLC would silently check a different problem."""
 
 from __future__ import annotations
 
@@ -15,7 +16,7 @@ from precede.models.catalog import CATALOG
 
 BOUNDS = Bounds(processes=3, sends=2)
 WRITTEN = tuple(model for model, module in MODULES.items() if source_of(module))
-"""The models whose specification is there."""
+"""The models that have a TLA+ specification."""
 
 
 def letters_in_tla(model: str, reading_id: str) -> tuple[str, ...] | None:
@@ -60,7 +61,7 @@ def test_a_letter_is_taken_where_the_specification_has_it_or_it_is_the_default()
 
 
 def refusal_of(model: str, readings: dict[str, str]) -> str:
-    """What is said against asking TLC about the model with these readings; empty if nothing is."""
+    """Return the error message for running TLC with these readings, or an empty string if they are accepted."""
     try:
         require_counterpart(model, readings, BOUNDS)
     except UsageError as error:

@@ -1,4 +1,5 @@
-"""Temporal formulas, symmetry, coverage and random walks, with a Java that prints what TLC prints."""
+"""Tests of TLC's options (temporal formulas, symmetry, coverage, simulation), with a fake Java that prints TLC
+output."""
 
 from __future__ import annotations
 

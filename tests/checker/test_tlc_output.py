@@ -1,4 +1,4 @@
-"""What TLC prints with -tool is read, from 2.15 on."""
+"""Tests of the parser for the output of `tlc -tool`, for TLC 2.15 and later."""
 
 from __future__ import annotations
 

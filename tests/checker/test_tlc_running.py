@@ -1,4 +1,5 @@
-"""Every way in which Java and TLC can fail is one line and the right exit code. Java is a shell script here."""
+"""Tests of starting and stopping TLC, with a shell script in place of Java. Every failure must give a one-line error
+and the right exit code."""
 
 from __future__ import annotations
 
@@ -47,7 +48,7 @@ def failure(kind: type[PrecedeError]) -> str:
 
 
 def ended(pid: int) -> bool:
-    """Whether the process is gone, or a corpse that nobody has collected, soon."""
+    """Return whether the process is gone, or a zombie, within five seconds."""
     for _ in range(100):
         try:
             os.kill(pid, 0)

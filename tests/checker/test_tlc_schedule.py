@@ -1,4 +1,7 @@
-"""A trace of TLC becomes a run of ours, for every model that has a specification."""
+"""Tests of converting a TLC trace into a schedule of the Python model, for every model with a TLA+ specification.
+
+The traces are the states of random runs, mapped to TLA+ values; the schedule must reproduce them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""States that differ in the names of processes only: what TLC keeps stands for all of them."""
+"""Tests of comparing states with TLC under symmetry reduction, where TLC keeps one state of each orbit (a set of states
+that differ only in the names of processes)."""
 
 from __future__ import annotations
 

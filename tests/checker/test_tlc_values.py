@@ -1,4 +1,5 @@
-"""The TLA+ values that TLC prints become Python values."""
+"""Tests of parsing and printing TLA+ values in TLC's notation, with a round trip on values that Hypothesis
+generates."""
 
 from __future__ import annotations
 

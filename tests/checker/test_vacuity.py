@@ -1,4 +1,5 @@
-"""Answers that would be vacuous say so: unfinished scenarios, blocked senders, unreached sends, Agreement on cycles."""
+"""Tests that a check reports when "holds" would be vacuous: a scenario that no run finishes, a sender blocked for ever,
+or a bound on sends that no run reaches. Also tests of SendProgress, and of Agreement on cycles."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""One execution, as `audit_reference.random_run` gives it, written in every format that has message ids."""
+"""Writers that encode one execution from `audit_reference.random_run` in every log format that has message ids."""
 
 import csv
 import gzip
@@ -44,7 +44,7 @@ def of_services(events):
 
 
 def numbered(events, field):
-    """Ids that count for each sender; `field` names the sender, or its topic."""
+    """Return a log with sequence numbers per sender as ids; `field` names the sender or its topic."""
     ids = {}
     for p, kind, m, _ in events:
         if kind == "send":

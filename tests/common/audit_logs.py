@@ -1,4 +1,4 @@
-"""A small log, and the audit of logs from the command line."""
+"""Helpers for tests of `precede audit`: a small log that violates causal order, and a command runner."""
 
 import json
 
@@ -16,7 +16,7 @@ TRIANGLE = """\
 
 
 def audited(capsys, *arguments):
-    """The exit code and the JSON."""
+    """Run `precede audit`; return its exit code and its JSON."""
     code = run(["audit", *map(str, arguments), "--json", "-"])
     printed = capsys.readouterr()
     assert printed.out, printed.err

@@ -1,4 +1,4 @@
-"""Logs of small random runs, and what the definitions say of them, by brute force over the causal order."""
+"""The oracle for `precede audit`: small random runs, analysed by brute force over their whole causal order."""
 
 import itertools
 import random
@@ -10,7 +10,7 @@ from precede.checker.pipeline.audit.readers.records import normalised
 
 
 def random_run(seed, processes=4, messages=7, self_addressed=False, lost=0.1):
-    """Events in an order in which they could have happened: (process, kind, message, destinations)."""
+    """Return the events of a random run in a possible order, as (process, kind, message, destinations)."""
     choose = random.Random(seed)
     events, transit, sent = [], [], 0
     while sent < messages or transit:
@@ -31,7 +31,7 @@ def random_run(seed, processes=4, messages=7, self_addressed=False, lost=0.1):
 
 
 def as_events(events, lines=None):
-    """A run as a table of EVENTS."""
+    """Convert a run to the audit's Arrow table of events."""
     columns = {
         "process": pa.array([str(p) for p, *_ in events]),
         "kind": pa.array([kind for _, kind, *_ in events]),
@@ -42,7 +42,7 @@ def as_events(events, lines=None):
 
 
 class Reference:
-    """The definitions, over the whole causal order of a run."""
+    """The audit's definitions, evaluated on the transitive closure of a run's happened-before graph."""
 
     def __init__(self, events):
         self.events = events
@@ -64,7 +64,7 @@ class Reference:
         return self.before.has_edge(a, b)
 
     def late(self, message, p):
-        """The messages to p, sent in the past of `message`, that are not delivered there before it."""
+        """Return the messages to p that causally precede `message` but are not delivered there before it."""
         here = self.delivery[message, p]
         return {
             m

@@ -1,5 +1,7 @@
-"""What a mutant of a transition system breaks: only conditions whose formulas differ from those of the module as it is
-are decided."""
+"""Finds the part of a manual proof that a mutant of its transition system breaks.
+
+Z3 checks only the verification conditions whose formulas differ from those of the original module.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +21,8 @@ from precede.proofs.steps import ALL_STEPS
 
 @dataclass(frozen=True)
 class Fate:
-    """What a mutant breaks: the kind (condition, refutation, witness; "invalid" if it is no formula, "unchanged" if it
-    changes none, "survives" if all is proved), and the name."""
+    """The kind and the name of the first broken part. Kinds: condition, refutation, witness (non-vacuity check),
+    "invalid" (ill-formed mutant), "unchanged" (same formulas), "survives" (all is proved)."""
 
     kind: str
     name: str = ""
@@ -32,12 +34,12 @@ THEOREMS = {
     "gk": ("gk_theorems", "gk_liveness"),
     "sa": ("sa_theorems", "sa_size"),
 }
-"""The files with the claims about a system, where they are not X_theorems alone."""
+"""The modules with the theorems about a system X, if they are not just X_theorems."""
 
 
 @dataclass(frozen=True)
 class Stated:
-    """What the claims about a module state."""
+    """The verification conditions, refutations and non-vacuity checks of a module's theorems."""
 
     conditions: dict[str, Condition]
     printed: Callable[[], dict[str, list[Condition]]]
@@ -45,7 +47,7 @@ class Stated:
 
 
 def stated(module: str) -> Stated:
-    """What is stated by the claims about a module, as it is loaded now."""
+    """Collect the obligations of the theorems about a module, as it is currently loaded."""
     files = [importlib.import_module(f"{PACKAGE}.{name}") for name in THEOREMS.get(module, (f"{module}_theorems",))]
     claims = [claim for file in files for claim in file.CLAIMS]
     inductions = {one.name: one for claim in claims for one in claim.rests_on}
@@ -66,7 +68,7 @@ AS_IT_IS = cache(stated)
 
 
 def fate(mutant: Mutant, seconds: float = 5.0) -> Fate:
-    """What the mutant breaks first; conditions come first, then refutations, then witnesses."""
+    """Return the first broken part: try conditions, then refutations, then non-vacuity checks."""
     before = AS_IT_IS(mutant.module)
     try:
         with loaded(mutant):
@@ -92,7 +94,7 @@ THEORY = frozenset(name for name, _ in some_pasts().facts())
 
 
 def _theory(name: str) -> bool:
-    """Whether the condition is about pasts, and not about the algorithm: these come last."""
+    """Whether the condition is about causal pasts rather than the algorithm. These are checked last."""
     return name.rpartition(", ")[2] in THEORY
 
 

@@ -1,4 +1,4 @@
-"""A real browser for the tests of pages: Debian's Chromium with its driver, started by the tests."""
+"""Selenium helpers for tests of HTML pages, which run in Debian's headless Chromium."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ ARGUMENTS = (
 
 
 def why_none() -> str | None:
-    """Why no browser can be started here; None where one can."""
+    """Return why no browser can be started here, or None if one can."""
     try:
         import selenium  # noqa: F401
     except ImportError:
@@ -31,7 +31,7 @@ def why_none() -> str | None:
 
 @contextmanager
 def started(size: tuple[int, int] = SIZE) -> Iterator[Any]:
-    """A browser that keeps what its pages write to the console and what they ask for."""
+    """Start a browser that logs console output and network requests."""
     from selenium import webdriver
     from selenium.webdriver.chrome.service import Service
 
@@ -49,12 +49,12 @@ def started(size: tuple[int, int] = SIZE) -> Iterator[Any]:
 
 
 def console(driver: Any) -> list[str]:
-    """What the page has written to the console since this was asked last."""
+    """Return the console messages since the last call."""
     return [entry["message"] for entry in driver.get_log("browser")]
 
 
 def requests(driver: Any) -> list[str]:
-    """The addresses that were asked for since this was asked last."""
+    """Return the URLs requested since the last call."""
     messages = [json.loads(entry["message"])["message"] for entry in driver.get_log("performance")]
     return [m["params"]["request"]["url"] for m in messages if m["method"] == "Network.requestWillBeSent"]
 

@@ -1,4 +1,4 @@
-"""One exploration by both engines, and what has to be alike."""
+"""Helpers to explore one model both on Spark and in memory, and to compare the results."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def calls_of(model: Model, bounds: Bounds) -> ModelCalls:
 
 
 def on_spark(spark: SparkSession | None, model: Model, bounds: Bounds, out: Path, **options: Any) -> Result:
-    """With a session Spark writes every level, as on a cluster; without one the driver writes the small ones."""
+    """Explore to files. With a session Spark writes every level; without one the driver writes the small ones."""
     properties = options.pop("properties", PROPERTIES)
     calls = calls_of(model, bounds)
     return explore_on_spark(calls, bounds, properties, out, start=spark and (lambda: nullcontext(spark)), **options)
@@ -37,7 +37,7 @@ def in_memory(model: Model, bounds: Bounds, properties: Any = PROPERTIES) -> Res
 
 
 def said(result: Result) -> dict[str, Any]:
-    """Everything that has to be alike: counts of a finished search, verdicts, lengths, counts of facts."""
+    """Return the parts of a result on which both engines must agree: counts, verdicts, trace lengths."""
     counts = (result.distinct_states, result.transitions, result.depth, result.local_states, result.packets)
     return {
         "counts": counts,
@@ -50,7 +50,7 @@ def said(result: Result) -> dict[str, Any]:
 
 
 def assert_runs(model: Model, bounds: Bounds, result: Result) -> None:
-    """Every counterexample is a run of the model."""
+    """Assert that every counterexample is a run of the model."""
     for p in result.properties:
         if p.witness is not None:
             run = Run(calls_of(model, bounds), bounds)

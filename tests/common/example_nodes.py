@@ -1,4 +1,4 @@
-"""The example programs, as they are or with planted bugs."""
+"""Copies of the example node programs, unchanged or with planted bugs, for tests of checking external programs."""
 
 import shlex
 import sys
@@ -26,11 +26,11 @@ def copy_of(example: str, *changes: tuple[str, str]) -> None:
 
 
 def node(*changes: tuple[str, str], example: str = "node.py") -> str:
-    """The command of a changed Python example."""
+    """Write a modified Python example and return the command that runs it."""
     copy_of(example, *changes)
     return f"{PYTHON} {example}" + (" --state" if example == "node.py" else "")
 
 
 def on_receive(statement: str) -> tuple[str, str]:
-    """The change that runs a statement just before the answer to a receive."""
+    """Return the edit that runs a statement just before the node replies to a receive."""
     return PRINT, f"    if event['type'] == 'receive': import os, time; {statement}\n{PRINT}"

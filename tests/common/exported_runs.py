@@ -1,4 +1,4 @@
-"""Runs of every kind for the tests of exports, and values of TLA+ in ITF."""
+"""Sample traces for tests of the export formats, and an encoder of TLA+ values in Apalache's trace format ITF."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ KINDS = {
     "faults": ("ks", Bounds(3, 4, duplicates=1, losses=1, crashes=1, restarts=1)),
     "own copies": ("ks", Bounds(3, 3, self_addressed="network")),
 }
-"""What a run shows, and of which model it is."""
+"""For each feature, a model and bounds whose runs show it."""
 
 
 def run_of(kind: str, seed: int = 2, steps: int = 20) -> Trace:
@@ -43,7 +43,7 @@ def refuting(name: str) -> Trace:
 
 
 def images_of(calls: ModelCalls, bounds: Bounds, schedule: Schedule) -> list[Image]:
-    """The states of a run as the specification of its model has them."""
+    """Return the states of a run, mapped to the variables of the model's TLA+ specification."""
     run = Run(calls, bounds)
     images = [image_of(calls.loaded.name, whole_state(run), bounds.channel)]
     for event in schedule:
@@ -53,7 +53,7 @@ def images_of(calls: ModelCalls, bounds: Bounds, schedule: Schedule) -> list[Ima
 
 
 def in_itf(value: Value) -> Any:
-    """A value of TLA+ as Apalache writes it."""
+    """Encode a TLA+ value as Apalache writes it."""
     if isinstance(value, bool | str):
         return value
     if isinstance(value, int):

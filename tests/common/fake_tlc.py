@@ -1,4 +1,4 @@
-"""What a fake TLC says: its numbered messages as `-tool` prints them."""
+"""Canned output for a fake TLC: numbered messages in the format of its `-tool` option."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""Formulas of Z3 as Python functions over a state: the names that they quantify over, and a function for each of their
-relations."""
+"""Compiles Z3 formulas to Python functions, so that tests can evaluate them on concrete finite states."""
 
 from __future__ import annotations
 
@@ -20,7 +19,7 @@ Value = Callable[..., Any]
 
 @dataclass
 class State:
-    """What formulas are about: the elements of each sort by its name, the relations and the constants by theirs."""
+    """A finite interpretation: the elements of each sort, the relations and the constants, all by name."""
 
     elements: dict[str, list[Any]]
     relations: Mapping[str, Value]
@@ -28,7 +27,7 @@ class State:
 
 
 def translated(formula: z3.ExprRef) -> Callable[[State], Any]:
-    """The formula as a function of a state."""
+    """Return the formula as a Python function of a `State`."""
     number = formula.get_id()
     if number not in TRANSLATED:
         source = _source(formula, {}, count())
@@ -37,7 +36,7 @@ def translated(formula: z3.ExprRef) -> Callable[[State], Any]:
 
 
 TRANSLATED: dict[int, tuple[z3.ExprRef, Callable[[State], Any]]] = {}
-"""By the number of the formula, which is its own as long as the formula is kept."""
+"""Cache by Z3 id. It also holds the formula, because an id is unique only while its formula lives."""
 
 
 def _source(formula: z3.ExprRef, bound: Mapping[int, str], fresh: Iterator[int]) -> str:
@@ -77,7 +76,7 @@ def functions_of(state: Any, prefix: str = "") -> dict[str, z3.FuncDeclRef]:
 
 
 def part(state: Any, name: str) -> Any:
-    """The field of that name, as `functions_of` names it."""
+    """Return the field with a dotted name, as `functions_of` gives it."""
     return reduce(getattr, name.split("."), state)
 
 
@@ -87,7 +86,7 @@ def places(function: z3.FuncDeclRef) -> list[z3.ExprRef]:
 
 
 def evaluable(guard: z3.BoolRef, unknown: Iterable[str]) -> z3.BoolRef:
-    """The conjuncts of a guard that speak of nothing unknown."""
+    """Return the guard without the conjuncts that mention a name in `unknown`."""
     return z3.And(*(part for part in conjuncts(guard) if not names_in(part) & set(unknown)))
 
 
@@ -100,5 +99,5 @@ def names_in(formula: z3.ExprRef) -> set[str]:
 
 
 def conjuncts(formula: z3.BoolRef) -> Iterable[z3.BoolRef]:
-    """Those of nested conjunctions, in their order."""
+    """Flatten nested conjunctions, keeping their order."""
     return [c for part in formula.children() for c in conjuncts(part)] if z3.is_and(formula) else [formula]

@@ -20,7 +20,7 @@ ADDRESSES = ("namenode.http-address", "datanode.address", "datanode.ipc.address"
 
 @contextmanager
 def hdfs(scratch: Path) -> Iterator[str]:
-    """The URI of a new, empty file system."""
+    """Start a new, empty file system and yield its URI."""
     settings = {f"dfs.{name}": f"{PLACE}:0" for name in ADDRESSES}
     settings |= {"hadoop.tmp.dir": str(scratch), "dfs.replication": "1", "dfs.datanode.hostname": PLACE}
     settings["dfs.webhdfs.enabled"] = "false"

@@ -1,4 +1,4 @@
-"""Claims, judged over everything that the reference explorer found."""
+"""Evaluates the papers' claims on every state, packet and step that the reference explorer reached."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from reference_explorer import Found, Global
 
 
 class Judged(NamedTuple):
-    """How many distinct objects a claim was asked about, and the steps of a shortest run to one where it is false."""
+    """The number of distinct objects checked, and the length of a shortest run that falsifies the claim."""
 
     asked: int
     false_after: int | None
@@ -26,12 +26,12 @@ def claims_in(*modules: ModuleType) -> tuple[str, ...]:
 
 
 def judged(model: Model, found: Found, *ids: str) -> dict[str, Judged]:
-    """The claims `ids` of `model`."""
+    """Evaluate the claims `ids` on an exploration of `model`."""
     return {id: _judge(id, model, found) for id in ids}
 
 
 def false_claims(model: Model, found: Found, *ids: str) -> dict[str, int]:
-    """Those of the claims that are false somewhere: id -> the steps of a shortest run."""
+    """Return the length of a shortest counterexample for each of the claims that is false."""
     results = judged(model, found, *ids)
     return {id: result.false_after for id, result in results.items() if result.false_after is not None}
 
@@ -52,7 +52,7 @@ def _judge(id: str, model: Model, found: Found) -> Judged:
 
 
 def levels(found: Found) -> Iterator[list[Global]]:
-    """The states by their distance from the first, which is the only one that nothing leads to."""
+    """Yield the states level by level, in breadth-first order from the initial state."""
     first = next(iter(found.edges))
     level, seen = [first], {first}
     while level:
@@ -63,7 +63,7 @@ def levels(found: Found) -> Iterator[list[Global]]:
 
 
 def objects(needs: set[str], level: list[Global], found: Found) -> Iterator[tuple[int, dict[str, Any]]]:
-    """What a claim with these parameters is asked about in these states (0) and the steps from them (1)."""
+    """Yield the arguments for a claim with parameters `needs`: with 0 for a state or packet, 1 for a step."""
     for state in level:
         if needs & {"before", "event", "after"}:
             yield from ((1, step) for action, after in found.edges[state] for step in _steps(state, action, after))
@@ -77,13 +77,13 @@ def objects(needs: set[str], level: list[Global], found: Found) -> Iterator[tupl
 
 
 def _transits(state: Global) -> Iterator[Any]:
-    """What is in transit, in bags and in queues."""
+    """Yield the packets in transit, from unordered and from FIFO channels."""
     for item, content in state.network:
         yield from content if isinstance(content, tuple) else [item]
 
 
 def _steps(state: Global, action: Any, after: Global) -> Iterator[dict[str, Any]]:
-    """The send or the receipt that `action` is."""
+    """Yield the claim arguments for `action` if it is a send or a receive."""
     if action[0] == "send":
         process = action[1]
         sent = after.locals[process - 1].past.sent - state.locals[process - 1].past.sent

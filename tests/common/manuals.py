@@ -1,4 +1,4 @@
-"""The code blocks of a manual: its files, and its commands with what they print, run as a reader would."""
+"""Parses the code blocks of a manual, runs its commands as a reader would, and compares their output."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ WRITING = ("--trace", "--out", "-o")
 
 @dataclass(frozen=True)
 class Command:
-    """A command of a console block. `lines`: what it prints, none if the manual does not say; `long`: for the sweep."""
+    """A console command with its expected output (`lines`, empty if not shown). `long` marks a slow one."""
 
     words: tuple[str, ...]
     lines: tuple[str, ...]
@@ -38,7 +38,7 @@ class Command:
 
 
 def commands(block: str) -> Iterator[Command]:
-    """The commands of a console block: each begins with `$`; a comment may say `long` or its exit code."""
+    """Yield the commands of a console block. Each begins with `$`; a comment may say `long` or an exit code."""
     for part in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
         command, *lines = part.rstrip("\n").split("\n")
         while command.count('"') % 2:
@@ -82,7 +82,7 @@ def carry_out(command: Command, capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def provide(command: Command, before: list[Command], capsys: pytest.CaptureFixture[str]) -> None:
-    """Make the files that `command` reads and earlier commands of its page write, where they are not there yet."""
+    """Create the missing input files of `command` by running the earlier commands that write them."""
     for word in " ".join(command.words).split():  # the command of --program has several words
         writers = [other for other in before if word in other.written]
         if writers and word not in command.written and not Path(word).exists():

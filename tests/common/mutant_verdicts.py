@@ -1,7 +1,7 @@
-"""The verdict on a mutated model, whose verification conditions are asked with the invariant of the original.
+"""Checks the verification conditions of a mutated model with the invariant of the original.
 
-`precede prove` explores a model before and after the proof, which would hide a false proof; here only formulas count.
-A mutant is killed only by a counterexample to a condition. Where the solver gives no answer, it is undecided.
+`precede prove` explores a model before and after the proof, which would hide a false proof; here only formulas count. A
+mutant is killed only by a counterexample to a condition. If the solver gives up, the mutant is undecided.
 """
 
 from collections import defaultdict
@@ -39,7 +39,7 @@ def verdict_on(theory, properties, original, attempts=ATTEMPTS):
 
 
 def negation(theory, condition, facts):
-    """Return the negated condition with canonical names, so that the caches know one that a mutation left alone."""
+    """Return the negated condition with canonical names, so that unchanged conditions hit the caches."""
     given, goal, known = theory.question(condition, [fact for fact in facts if fact.holder in condition.holders])
     whole = terms.and_(*given, *known, terms.not_(goal))
     return terms.substitute(whole, {x: terms.variable(f"free{i}", x.sort) for i, x in enumerate(whole.free)})

@@ -1,8 +1,7 @@
-"""Mutants of transition systems: the source of a module with one small change, and what is no longer proved of it.
+"""Generates and loads mutants of the transition systems of the manual proofs.
 
-A mutant changes one place of the functions that define the transitions, as a slip of the pen would: a conjunct is lost
-or negated, a comparison turned, a case of `If` taken always or never, an argument or a field taken for another of the
-same sort, a field not updated, a number one too large.
+A mutant changes one expression in the functions that define the transitions: it drops or negates a conjunct, flips a
+comparison, fixes a branch of `If`, swaps an argument or field for another, omits an update, or adds 1 to a number.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ import precede.proofs
 PACKAGE = "precede.proofs"
 ROOM = Path(precede.proofs.__file__).parent
 NO_TRANSITION = ("some_state", "initial", "facts", "invariant", "lemmas", "some_registers")
-"""Functions of a system that state what holds, not what happens."""
+"""Functions that define states or invariants rather than transitions. They are not mutated."""
 NO_VARIABLE = frozenset(
     {"s", "steps", "variant", "pasts", "recorded", "order", "groups", "sends", "reset", "count", "in_PREV"}
 )
@@ -38,7 +37,7 @@ SYMMETRIC = ("And", "Or", "larger", "Distinct")
 
 @dataclass(frozen=True)
 class Mutant:
-    """A module with a change: where (function and line), and the text before and after."""
+    """A mutated module: the function and position of the change, and the source before and after."""
 
     module: str
     function: str
@@ -83,7 +82,7 @@ def _of_function(module: str, tree: ast.Module, function: ast.FunctionDef, field
 
 
 def _expressions(function: ast.FunctionDef) -> Iterator[tuple[ast.expr, frozenset[str]]]:
-    """The expressions of the body, each with the variables in scope; no types, defaults or texts."""
+    """Yield the body's expressions with the variables in scope, skipping types, defaults and labels."""
 
     def visit(node: ast.AST, names: frozenset[str]) -> Iterator[tuple[ast.expr, frozenset[str]]]:
         if isinstance(node, ast.FunctionDef | ast.Lambda):
@@ -111,7 +110,7 @@ def _expressions(function: ast.FunctionDef) -> Iterator[tuple[ast.expr, frozense
 
 
 def _changes(node: ast.expr, names: frozenset[str], fields: set[str]) -> Iterator[ast.expr]:
-    """The node with one change, in every way."""
+    """Yield every variant of the node with one mutation."""
     if isinstance(node, ast.Call):
         yield from _of_call(node)
     elif isinstance(node, ast.Compare) and len(node.ops) == 1 and type(node.ops[0]) in TURNED:
@@ -174,7 +173,7 @@ def _replaced(tree: ast.Module, node: ast.expr, new: ast.expr) -> ast.Module:
 
 
 def edited(module: str, old: str, new: str) -> Mutant:
-    """The module with this text, which occurs once, replaced."""
+    """Return the mutant in which `new` replaces `old`, which must occur exactly once."""
     source = (ROOM / f"{module}.py").read_text()
     assert source.count(old) == 1, f"{module}: {source.count(old)} times {old!r}"
     return Mutant(module, "", (0, 0), old, new, ast.parse(source.replace(old, new)))
@@ -182,7 +181,7 @@ def edited(module: str, old: str, new: str) -> Mutant:
 
 @contextmanager
 def loaded(mutant: Mutant) -> Iterator[None]:
-    """The mutated module in its place, and all modules that import it anew."""
+    """Temporarily replace the module by its mutant; its dependants are imported afresh."""
     kept = {name: module for name, module in sys.modules.items() if name.startswith(f"{PACKAGE}.")}
     for name in dependants(mutant.module):
         sys.modules.pop(f"{PACKAGE}.{name}", None)

@@ -1,7 +1,7 @@
-"""One Spark session for all tests that explore on Spark: starting one takes longer than most of them.
+"""One Spark session shared by all tests that explore on Spark, since starting one takes longer than most of them.
 
-Its default file system has another folder under the name of every folder of the tests, as on a cluster: what is written
-or read without saying on which file system is not found.
+As on a cluster, its default file system is not the local one: it maps each test folder to a different folder. So code
+that uses a path without naming the file system fails to find its files.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ FILES = (
     "test_query.py",
     "test_study_job.py",
 )
-"""They run one after the other, in one process."""
+"""The test files that share the session. They run one after the other in one worker."""
 
 _running = ExitStack()
 _sessions: list[SparkSession] = []
 
 
 def session(top: Path, temporary: Path) -> SparkSession:
-    """The session, which is started when it is first asked for; `top` is the folder of its default file system."""
+    """Return the session, starting it on first use. `top` is the folder of its default file system."""
     from precede.checker.pipeline.explore.jobs import SETTINGS
     from precede.checker.pipeline.session import spark_session
 
@@ -52,7 +52,7 @@ def end() -> None:
 
 
 class Scheduling(LoadScopeScheduling):
-    """Each process takes a whole file of tests, and the files with the shared session as one."""
+    """An xdist scheduler that assigns whole files to workers, and all of `FILES` to the same worker."""
 
     def _split_scope(self, nodeid: str) -> str:
         scope: str = super()._split_scope(nodeid)

@@ -1,7 +1,7 @@
-"""The relations of the theory of pasts, and the ghosts of the symbolic systems, as the checker's histories have them.
+"""Concrete values, in a real run, of the causal-past relations and ghost variables of the manual proofs.
 
-A ghost that chooses (`newest`, `latest`, the n-th message) is defined by what it must be. Before a step, one value that
-is right is taken; after it, the symbolic value must be right, whichever it is.
+Some ghosts are choice functions (`newest`, `latest`, the n-th message) with several valid values. Before a step the
+conformance tests supply one valid value; after it they accept any valid value.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from precede.checker.history import Past, Sent
 from precede.checker.run import Run
 
 NONE = (0, 0)
-"""What a function that chooses is where there is nothing to choose: no message."""
+"""The value of a choice function when there is no message to choose."""
 
 
 @dataclass(frozen=True)
 class History:
-    """The pasts of all processes at some point of a run, and at a later one: what is given of messages is given of
-    those that are not sent yet as well."""
+    """The causal pasts of all processes at one point of a run, and at a later point. The later pasts define the
+    relations for messages that are not sent yet."""
 
     pasts: Mapping[int, Past]
     later: Mapping[int, Past]
@@ -39,7 +39,7 @@ class History:
 
 
 def history_of(run: Run, later: Run) -> History:
-    """That of a run, which goes on to `later`."""
+    """Return the history of `run`, which continues to `later`."""
     return History(run.pasts, later.pasts)
 
 
@@ -90,7 +90,7 @@ def pasts(history: History) -> dict[str, Value]:
 
 
 def numbers(history: History) -> dict[str, Value]:
-    """Numbers of messages, and the ghosts `Senders`."""
+    """Return the relations for message numbers and for the ghosts `Senders`."""
     sent = set(history.sent)
     return {
         "number": lambda m: m[1],
@@ -100,7 +100,7 @@ def numbers(history: History) -> dict[str, Value]:
 
 
 def indices(history: History) -> dict[str, Value]:
-    """Places of messages in channels, and the ghosts `Channels`."""
+    """Return the relations for the indices of messages in channels and for the ghosts `Channels`."""
     sent, sends = history.sent, history.sends
 
     def channel(messages: Iterable[Id], a: int, d: int) -> list[Id]:
@@ -114,7 +114,7 @@ def indices(history: History) -> dict[str, Value]:
 
 
 def nth(messages: list[Id], v: int) -> Id:
-    """The v-th, if there is one."""
+    """Return the v-th message, counted from 1, or `NONE`."""
     return messages[v - 1] if v <= len(messages) else NONE
 
 
@@ -122,7 +122,7 @@ Relations = Mapping[str, Value]
 
 
 def is_latest(after: Relations, found: Id, p: int, m: Id, d: int) -> bool:
-    """Whether it is a latest message to d in the past of p for m, if m is in it and goes to d."""
+    """Whether `found` is a valid value of `latest(p, m, d)`. Any is, unless p knows m and m goes to d."""
     if not (after["past"](p, m) and after["dest"](m, d)):
         return True
     right = after["past"](p, found) and after["dest"](found, d) and not after["covered"](p, found, d)
@@ -130,7 +130,7 @@ def is_latest(after: Relations, found: Id, p: int, m: Id, d: int) -> bool:
 
 
 def is_the(of: str) -> Callable[..., bool]:
-    """Whether it is the message that a function names, if that names one."""
+    """Return a test that a value equals that of the function `of`, wherever the function is defined."""
     return lambda after, found, *args: after[of](*args) in (found, NONE)
 
 
@@ -139,7 +139,7 @@ CHOSEN: dict[str, Callable[..., bool]] = {
     "latest": is_latest,
     **{name: is_the(name) for name in ("nth_of", "nth", "nth_in")},
 }
-"""Whether the value of a function that chooses is right after a step; others are what the history says."""
+"""Validity tests for choice functions after a step. All other ghosts must equal their concrete value."""
 
 
 def leaves(past: Past) -> frozenset[Id]:

@@ -1,4 +1,4 @@
-"""Bugs planted for the search: each shows only in runs of four sends or more, in a certain order."""
+"""Models with deep bugs for tests of the directed search. Each bug needs four or more sends in a certain order."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from precede.models.oracle import History, Oracle, OracleState
 from precede.models.rst import RST
 
 Before = dict[Any, frozenset[Any]]
-"""The messages of a past, each with those before it, by their names."""
+"""Maps the id of each message in a causal past to the messages that precede it."""
 
 
 @dataclass(frozen=True)
@@ -24,10 +24,10 @@ class Capped(RST):
 
 
 class Careless(Oracle):
-    """Delivers when all but the messages that it overlooks are delivered."""
+    """Base class: waits only for the messages that `looked_at` selects."""
 
     def looked_at(self, to_me: list[Any], sender: int, sent: Before) -> list[Any]:
-        """Of the messages to me in the past of one of `sender`, those that are waited for."""
+        """Return the messages to wait for, among those addressed here that precede the one of `sender`."""
         return to_me
 
     def receive(self, state: Any, packet: Packet) -> Any:
@@ -41,20 +41,20 @@ class Careless(Oracle):
 
 
 class Hasty(Careless):
-    """Looks at no more than three messages, those that come first by their names."""
+    """Waits only for the three messages with the smallest ids."""
 
     def looked_at(self, to_me: list[Any], sender: int, sent: Before) -> list[Any]:
         return to_me[:3]
 
 
 class Tired(Careless):
-    """Overlooks a message when the news of it may have come by three processes or more after its sender."""
+    """Does not wait for a message if news of it may have passed through three or more other processes."""
 
     def looked_at(self, to_me: list[Any], sender: int, sent: Before) -> list[Any]:
         return [id for id in to_me if hops(id, frozenset({id[0]}), sender, sent) < 4]
 
 
 def hops(id: Any, senders: frozenset[int], last: int, sent: Before) -> int:
-    """The most senders, all different, of messages that follow each other from `id` to a message of `last`."""
+    """Return the largest number of distinct senders on a causal chain from `id` to a message of `last`."""
     later = [other for other, before in sent.items() if id in before and other[0] not in senders]
     return max((hops(other, senders | {other[0]}, last, sent) for other in later), default=len(senders | {last}))

@@ -1,4 +1,4 @@
-"""Slips of the pen in the transition systems: texts, each with what is written instead."""
+"""Listed mutations of the transition systems of the manual proofs, as pairs of old and new source text."""
 
 from __future__ import annotations
 
@@ -112,7 +112,7 @@ BROKEN = {
         ("ForAll([y], Not(older))", "BoolVal(True)"),
     ),
 }  # fmt: skip
-"""Each breaks a condition."""
+"""Mutations that must each break a verification condition."""
 
 EQUIVALENT = {
     "bss": (
@@ -139,11 +139,11 @@ EQUIVALENT = {
         ("If(x == M, carried_D(e, m, d)", "If(And(x == M, dest(M, e)), carried_D(e, m, d)", "there is no other copy"),
     ),
 }  # fmt: skip
-"""Each is the same transition in every state of the invariant, for this reason."""
+"""Mutations that leave the transition unchanged in every state of the invariant, with the reason."""
 
 SURVEYED = {
     "rst": (),
     "prs": (),
     "bss": ((("bss.snd: s.V(i, a) -> s.V(a, i)", "bss.snd: i -> a", "bss.snd: a -> i"), "there, a is i"),),
 }  # fmt: skip
-"""Systems of which every change that `mutants` makes is known: those that break nothing, with the reason."""
+"""Systems whose generated mutants are all tested, with the surviving mutants and the reason."""

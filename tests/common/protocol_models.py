@@ -1,4 +1,5 @@
-"""Small models that use what a direct model does not: signals, buffers, relays, tokens, joint steps, semantic order."""
+"""Small models for engine tests, with signals (control messages), buffers, relays, tokens, joint steps or semantic
+order."""
 
 from __future__ import annotations
 
@@ -38,7 +39,7 @@ class Acknowledged(Model):
 
 
 def transmitted(me: int, out: Any, received: Any, waits: bool) -> Step:
-    """The state with the head of OUT on its way, unless it has to wait."""
+    """Return the step that transmits the head of OUT, unless an acknowledgement is outstanding."""
     if waits or not out:
         return Step((me, out, received, waits))
     message, d = out[0]

@@ -1,4 +1,5 @@
-"""One matrix algorithm written in six ways, and variants of it that are wrong only in large runs."""
+"""Inputs for the prover's tests: one matrix-clock algorithm in six styles, and variants that fail only in large
+runs."""
 
 from dataclasses import dataclass, replace
 from typing import NamedTuple

@@ -1,4 +1,4 @@
-"""The algorithms with vectors and matrices, each written afresh from its description in several styles."""
+"""Inputs for the prover's tests: the vector and matrix algorithms BSS, RST and SES, each in several coding styles."""
 
 from collections import namedtuple
 from dataclasses import dataclass, field, replace

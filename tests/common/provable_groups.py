@@ -1,4 +1,4 @@
-"""Vector clocks for overlapping groups, written afresh in four styles."""
+"""Inputs for the prover's tests: vector clocks for overlapping groups, in four coding styles."""
 
 from itertools import combinations
 

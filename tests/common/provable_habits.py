@@ -1,4 +1,4 @@
-"""Vector and matrix algorithms in further habits of writing Python, and with further ideas."""
+"""Inputs for the prover's tests: further Python idioms (`while`, slices, `match`, enums) and delta-encoded clocks."""
 
 from enum import Enum
 

@@ -1,4 +1,4 @@
-"""KS, Jang's algorithm, PRS and whole pasts, each written afresh in further styles."""
+"""Inputs for the prover's tests: KS, Jang's algorithm, PRS and whole causal pasts, in further coding styles."""
 
 from functools import reduce
 from operator import itemgetter

@@ -1,4 +1,4 @@
-"""Causal delivery from a buffer by a loop, written in several ways; and loops over a queue at the sender."""
+"""Inputs for the prover's tests: models that drain a receive buffer or a send queue in a loop, in several styles."""
 
 from dataclasses import dataclass, replace
 from typing import NamedTuple

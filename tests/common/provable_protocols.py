@@ -1,4 +1,4 @@
-"""Algorithms with signals, buffers and queues, and variants of them that are wrong only in large runs."""
+"""Inputs for the prover's tests: models with signals, buffers and queues, and variants that fail only in large runs."""
 
 from dataclasses import dataclass, replace
 from typing import NamedTuple

@@ -1,4 +1,7 @@
-"""Algorithms for semantic order and other weak orders, written afresh; and bugs that only long runs show."""
+"""Inputs for the prover's tests: algorithms for orders weaker than causal order, and variants with late bugs.
+
+Under semantic order, a message waits only for the messages on which its send is declared to depend.
+"""
 
 from dataclasses import dataclass, replace
 from typing import NamedTuple

@@ -1,4 +1,4 @@
-"""The algorithms with sets of entries, each written afresh from its description in several styles."""
+"""Inputs for the prover's tests: algorithms that store sets of entries (such as Kim-Kim and KS), in several styles."""
 
 from dataclasses import dataclass
 from itertools import chain

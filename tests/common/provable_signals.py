@@ -1,4 +1,4 @@
-"""Algorithms whose signals carry information: extra messages that hold constraints, and tokens."""
+"""Inputs for the prover's tests: algorithms whose signals (control messages) carry ordering constraints or a token."""
 
 from dataclasses import dataclass, replace
 from typing import NamedTuple

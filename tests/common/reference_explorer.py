@@ -455,7 +455,7 @@ def replaced(items: tuple[Any, ...], position: int, item: Any) -> tuple[Any, ...
 
 
 def plain(state: Global) -> tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]:
-    """The state of a direct model without faults, as `all_states` gives it."""
+    """Convert a state of a direct model without faults to the form that `all_states` yields."""
     transits = set()
     for key, content in state.network:
         transits |= {key} if isinstance(key, Transit) else set(content)
@@ -466,6 +466,6 @@ def plain(state: Global) -> tuple[tuple[tuple[State, Past], ...], frozenset[tupl
 
 
 def explored(model: Model, most_states: int = 200_000, **bounds: Any) -> Found:
-    """Every state of `model` within `bounds`: its own channel and widest load unless they say otherwise."""
+    """Explore `model` within `bounds`, by default with its own channel and destination sets."""
     within = Bounds(**({"dests": model.load, "channel": model.channel} | bounds))
     return ReferenceExplorer(model, within).explore(most_states)

@@ -1,4 +1,4 @@
-"""The verdicts that the manual prescribes for a state graph of the reference explorer, cycles included."""
+"""The oracle for verdicts: evaluates the built-in properties, including liveness, on a reference explorer's graph."""
 
 from __future__ import annotations
 

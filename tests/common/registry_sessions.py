@@ -1,4 +1,4 @@
-"""Sessions that read the evidence of the registry as the command line does."""
+"""A factory of sessions that decide the registry's claims and parse their evidence as the command line does."""
 
 from functools import partial
 

@@ -1,4 +1,4 @@
-"""Runs for the tests of traces: a model without any delivery condition, and ways to make schedules."""
+"""Builders of schedules and traces for tests, and a model that ignores causal order."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ TRIANGLE = (
     ReceiveEvent(2, (1, 2)),
     SendEvent(2, frozenset({3})),
 )
-"""1 tells 3, then 2; 2 tells 3: what 2 said can now overtake what 1 said."""
+"""Process 1 sends to 3, then to 2; then 2 sends to 3. The message of 2 can now overtake that of 1."""
 
 
 def calls_of(model: str, bounds: Bounds, readings: tuple[str, ...] = ()) -> ModelCalls:
@@ -89,7 +89,7 @@ def triangle_trace(folder: Path) -> Trace:
 
 
 def hostile_trace(folder: Path, evil: str, state: object) -> Trace:
-    """The triangle's trace with `evil` wherever a trace holds text, and `state` as every state and control."""
+    """Return the triangle's trace with `evil` as every string, and `state` as every state and control value."""
     trace = triangle_trace(folder)
     more = (
         TraceStep(InternalEvent(1), called=evil, states=(TraceState(1, state),)),
@@ -127,7 +127,7 @@ def scripted(name: str, model: str, channel: str = "unordered") -> tuple[Scenari
 
 
 def every_run(run: Run) -> tuple[int, int]:
-    """The number of states and of transitions of all runs, by executing every schedule from the start again."""
+    """Count the reachable states and transitions by replaying every schedule from the start."""
 
     def after(schedule: Schedule) -> Run:
         fresh = Run(run.calls, run.bounds, run.scenario)

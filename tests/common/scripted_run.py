@@ -1,4 +1,4 @@
-"""One run of a model, step by step, in the system of the reference explorer."""
+"""Runs a model through a given list of steps with the reference explorer's semantics."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from reference_explorer import Global, ReferenceExplorer
 
 
 class Followed(NamedTuple):
-    """After a step: the state, the properties that the step violates, and what may be received: (process, message)."""
+    """The final state, the properties that the last step violates, and the receivable (process, message) pairs."""
 
     state: Global
     wrong: set[str]
@@ -19,7 +19,7 @@ class Followed(NamedTuple):
 
 
 def send(process: int, *dests: int, depends_on: int = 0) -> tuple[Any, ...]:
-    """A send; where the order is semantic, the alternative of one that depends on event `depends_on`."""
+    """A send step. Under semantic order it depends on the event `depends_on`."""
     return "send", process, frozenset(dests), depends_on
 
 
@@ -34,7 +34,7 @@ def internal(process: int, depends_on: int = 0) -> tuple[Any, ...]:
 
 
 def followed(model: Model, *script: tuple[Any, ...], **bounds: Any) -> Followed:
-    """What the last step of `script` did; AssertionError where a step is not enabled."""
+    """Run `script` and describe its last step. Raises AssertionError if a step is not enabled."""
     within = Bounds(**({"sends": 9, "channel": model.channel} | bounds))
     naive = ReferenceExplorer(model, within)
     state = naive.initial
@@ -53,7 +53,6 @@ def _receivable(naive: ReferenceExplorer, state: Global) -> Iterator[tuple[int, 
 
 
 def _named(action: Any) -> tuple[Any, ...]:
-    """An action of the reference explorer in the words of a script."""
     if action[0] == "receive":
         return "receive", action[1].packet.to, action[1].sent.id, action[2]
     return tuple(action)

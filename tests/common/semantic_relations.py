@@ -1,6 +1,6 @@
-"""The relations of the theory of events and semantic pasts (semantic_pasts.py), as the checker's histories have them.
+"""Concrete values, in a real run, of the relations that the manual proofs use for semantic order.
 
-An event is (process, number).
+An event is (process, number). As in the GK paper, ECV is an event's vector clock and MCV is given by Definition 5.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Events:
 
     @cached_property
     def all(self) -> dict[Event, LocalEvent]:
-        """By their names, in the order of each process."""
+        """All events by id, in the order of each process."""
         return {(p, k): event for p in self.processes for k, event in enumerate(self.history.later[p].events, 1)}
 
     def of(self, f: Event) -> Event:
@@ -68,12 +68,12 @@ class Events:
         return {f: closure(f) for f in self.all}
 
     def past(self, f: Event) -> frozenset[Event]:
-        """What has happened for the process of f just after it; nothing before its first event, (p, 0)."""
+        """The causal past of f, including f. It is empty for the start (p, 0)."""
         return self.before[f] | {f} if f in self.all else frozenset()
 
     @cached_property
     def ecv(self) -> dict[Event, Vector]:
-        """How many events of each process that are."""
+        """For each event, the number of events of each process in its causal past."""
         return {
             f: tuple(max((k for p, k in self.past(f) if p == q), default=0) for q in self.processes)
             for f in (*self.all, *((p, 0) for p in self.processes))
@@ -104,7 +104,7 @@ class Events:
         return sorted(e for e in within if self.ecv[e][of_q] == last[of_q])
 
     def relations(self) -> dict[str, Value]:
-        """Those of semantic_pasts.py; `delivery(p)` is the next event of p."""
+        """Return the relations of the proofs by name. `delivery(p)` is the next event of p."""
         number = {p: len(past.events) for p, past in self.history.pasts.items()}
         delivered = {(f[0], self.of(f)) for f in self.all if f[1] <= number[f[0]]}
         at = {q: place for place, q in enumerate(self.processes)}
@@ -152,5 +152,5 @@ class Events:
 
 
 def named(history: History) -> Callable[[Id], Event]:
-    """The name of the send of each message."""
+    """Return the function that maps a message id to its send event."""
     return lambda m: send_of(history.sends[m])

@@ -1,4 +1,4 @@
-"""The mark `sweep` for all cases of a test but a few."""
+"""Marks most cases of a parametrised test as slow (`sweep`), so that only a few run by default."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pytest
 
 
 def quick(cases: Iterable[Any], kept: Container[Any] | Callable[[Any], bool]) -> list[Any]:
-    """All cases, of which those that are not kept are left to the sweep; it is an error to keep all or none."""
+    """Return the cases, marking those not in `kept` as slow. It is an error to keep all or none."""
     is_kept = kept if callable(kept) else kept.__contains__
     marked = [case if is_kept(case) else left_to_the_sweep(case) for case in cases]
     assert 0 < sum(isinstance(case, type(pytest.param())) for case in marked) < len(marked)

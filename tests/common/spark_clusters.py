@@ -1,4 +1,4 @@
-"""A standalone cluster from the installed PySpark, on the loopback interface only, for the tests."""
+"""Starts a standalone Spark cluster for tests from the installed PySpark, on the loopback interface only."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ SECONDS = 180
 
 @contextmanager
 def cluster(scratch: Path, workers: int = 2, before: Sequence[str] = (), memory: str = "1g") -> Iterator[str]:
-    """One master and its workers; the master's URL. Every process is ended by its number.
+    """Start a master and its workers, and yield the master's URL. On exit, stop each process by its id.
 
-    `before` is a command that starts the workers, so that they see other files than the driver.
+    `before` is a command prefix for the workers, used to make them see other files than the driver.
     """
     started: list[subprocess.Popen[bytes]] = []
 
@@ -63,7 +63,7 @@ def cluster(scratch: Path, workers: int = 2, before: Sequence[str] = (), memory:
 
 
 def said_in(log: Path, pattern: str) -> str:
-    """The first group of a pattern, as soon as it is in a log."""
+    """Wait until a log matches `pattern`, and return the first group."""
     begun = time.monotonic()
     while time.monotonic() - begun < SECONDS:
         found = re.search(pattern, log.read_text(errors="replace"))
@@ -74,13 +74,13 @@ def said_in(log: Path, pattern: str) -> str:
 
 
 def shadowed(folder: Path) -> list[str]:
-    """A command that starts another one to which `folder` is another, empty folder."""
+    """Return a command prefix that hides `folder` behind an empty one."""
     rights = ["unshare", "--mount"] if os.getuid() == 0 else ["unshare", "--user", "--map-root-user", "--mount"]
     return [*rights, "sh", "-c", 'mount -t tmpfs other "$0" && exec "$@"', str(folder)]
 
 
 def can_shadow(folder: Path) -> bool:
-    """Whether this machine lets us do so."""
+    """Whether this machine allows `shadow_prefix`."""
     try:
         return subprocess.run([*shadowed(folder), "true"], capture_output=True, timeout=60).returncode == 0
     except OSError:

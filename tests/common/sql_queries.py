@@ -1,4 +1,4 @@
-"""Queries in Spark's SQL about an exploration, written and random ones, and answers in a form that can be compared."""
+"""Fixed and random Spark SQL queries over an exploration's tables, and comparable summaries of their results."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ QUICK = [
     "WITH a AS (SELECT level, count(*) FROM states GROUP BY 1), b AS (SELECT * FROM a) SELECT * FROM b",
     "SELECT CASE WHEN next IS NULL THEN 'no' END AS c, coalesce(packet, 3000000000) AS p, next > 5 AS b FROM steps",
 ]
-"""Those that are answered without Spark. The order of rows counts where `is_ordered` says so."""
+"""Queries that run without Spark. Row order matters where `is_ordered` says so."""
 
 
 def is_ordered(sql: str) -> bool:
@@ -81,5 +81,4 @@ GRAMMAR = {
 
 
 def drawn(dice: random.Random, symbol: str = "QUERY") -> str:
-    """A random query."""
     return " ".join(drawn(dice, word) if word in GRAMMAR else word for word in dice.choice(GRAMMAR[symbol]).split())

@@ -1,4 +1,4 @@
-"""Liveness where protocol steps form cycles: may a message wait for ever although every receipt that can be is made?"""
+"""An oracle for liveness: finds fair cycles of the reference explorer's graph in which a message stays undelivered."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ def starving(found: Found) -> set[Global]:
 
 
 def starving_by_process(found: Found) -> set[Global]:
-    """The same where fairness is by process only (X-11b): one that can receive something from some point on receives
-    something, but not everything that it can."""
+    """Like `starving_states`, with fairness per process (reading X-11b): a process that can always receive something
+    eventually receives something, but not necessarily everything."""
     graph = nx.DiGraph()
     graph.add_nodes_from(found.states)
     able, receipts = {}, nx.MultiDiGraph()

@@ -1,4 +1,4 @@
-"""What tests of fingerprints and of process symmetry share: one question, and what does not depend on what is kept."""
+"""Helpers to compare searches that store full state vectors, fingerprints, or one state per symmetry orbit."""
 
 from __future__ import annotations
 
@@ -24,19 +24,19 @@ small_bounds = st.builds(
 
 
 def explored(model: str, bounds: Bounds, keep: str, *readings: str) -> Result:
-    """What the state engine finds of a built-in model."""
+    """Explore a built-in model with the explicit-state engine, in the storage mode `keep`."""
     return explore(ModelCalls(load_model(model, readings), bounds), bounds, EVERYTHING, keep=keep)
 
 
 def facts(result: Result) -> list[object]:
-    """Everything that does not depend on what is kept."""
+    """Return the parts of a result that must not depend on the storage mode."""
     counts = (result.distinct_states, result.transitions, result.depth, result.local_states, result.packets)
     verdicts = [(p.name, p.verdict, p.trace_length, p.counts) for p in result.properties]
     return [result.verdict, result.complete, verdicts, counts if result.complete else None]
 
 
 def take_witnesses(result: Result) -> None:
-    """Every counterexample is a run of the model."""
+    """Assert that every counterexample is a run of the model."""
     for item in result.properties:
         if item.witness is not None:
             readings = [id + letter for id, letter in result.readings.items()]

@@ -1,5 +1,8 @@
-"""A symbolic transition system held against the Python model, step by step: its guards, its fields, and its pasts and
-ghosts after each step, which must be what the checker's histories say."""
+"""Conformance testing of a manual proof's transition system against its Python model, one step at a time.
+
+For each step of a real run, the Z3 action is evaluated on the concrete state before it. Its guard, fields, causal pasts
+and ghost variables (proof-only state) must match the run.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ from precede.proofs.steps import ALL_STEPS, Action, Steps
 
 
 class Move(NamedTuple):
-    """A step of a run. Without one, only what may happen before it is looked at."""
+    """A step between two states of a run. If `taken` is None, only the guards are compared."""
 
     before: Run
     taken: StepTaken | None
@@ -34,14 +37,14 @@ class Move(NamedTuple):
 
 
 def start(model: str, bounds: Bounds, settings: tuple[str, ...] = (), kind: type[Run] = Run) -> Run:
-    """The run without steps. What the model answers is kept: its states are met more than once."""
+    """Return an empty run. The model's calls are cached, because states recur."""
     calls = ModelCalls(load_model(model, settings=settings), bounds)
     calls.send, calls.receive, calls.signal = cache(calls.send), cache(calls.receive), cache(calls.signal)
     return kind(calls, bounds)
 
 
 def walks(start: Run, runs: int) -> Iterator[Move]:
-    """The steps of random runs."""
+    """Yield the steps of `runs` random runs."""
     chance = random.Random(0)
     for _ in range(runs):
         run = start
@@ -52,8 +55,8 @@ def walks(start: Run, runs: int) -> Iterator[Move]:
 
 
 def all_moves(start: Run) -> Iterator[Move]:
-    """All steps of all reachable states. Of steps of a process that are alike, with its past, what is in transit to it
-    and what it does the same, there is one."""
+    """Yield the steps of all reachable states, once for each combination of event, process state, causal past and
+    incoming packets."""
     todo, reached, seen = [start], set(), set()
     while todo:
         run = todo.pop()
@@ -69,17 +72,17 @@ def all_moves(start: Run) -> Iterator[Move]:
 
 
 SMALL = {Bounds(processes=3, sends=2): (108, 216), Bounds(processes=3, sends=3, dests="unicast"): (270, 486)}
-"""Bounds for `all_moves`, with the numbers of sends and receives that differ. Models that keep causal order and hold
-back nothing else have the same ones: the pasts of all of them are the same."""
+"""Bounds for `all_moves`, with the numbers of distinct sends and receives. The numbers are the same for all models that
+keep causal order without needless delay, since these have the same causal pasts."""
 
 
 def _around(run: Run, p: int) -> tuple[object, ...]:
-    """The process with its past and what is in transit to it."""
+    """Return a process's state, causal past and incoming packets."""
     return run.locals[p], tuple(tuple(t[:2] for t in run.on_channel(q, p)) for q in run.processes)
 
 
 def moved(run: Run, event: Any) -> Move:
-    """The step, which leaves the run as it is."""
+    """Apply `event` to a copy of the run."""
     after = copy(run)
     after.locals, after.in_transit, after.faults = dict(run.locals), dict(run.in_transit), dict(run.faults)
     return Move(run, after.apply(event), after)
@@ -87,15 +90,16 @@ def moved(run: Run, event: Any) -> Move:
 
 @dataclass(frozen=True)
 class Tie:
-    """A symbolic system and the Python model that it is held against.
+    """The correspondence between a proof's transition system and a Python model.
 
-    send, receive: (state, process, message, steps) -> action. stored, carried: fields of the symbolic state, as
-    functions of the state of a process, or of what a packet carries, and the arguments after the first. Fields of
-    `per_copy` are carried by one copy: its destination is the second argument. where[field]: the field that says
-    where `field` says something. All other fields are ghosts: `given` are their values, and those of what is given, in
-    a history, and `chosen` says whether values are right that are not the only ones. Conjuncts of guards that speak of
-    one of `unknown` are left out, and where a receive is not taken, those that speak of one of `untaken`. sorts:
-    elements of further sorts. A system of events, whose sort is `sort`, has names of its own for messages.
+    - send, receive: (state, process, message, steps) -> action.
+    - stored, carried: symbolic fields, as functions of a process state or of a packet's control value, and of the
+      arguments after the first. Fields in `per_copy` have the destination as their second argument.
+    - where[field]: the field that says where `field` is defined.
+    - given: the values in a history of the ghosts (all other fields) and of the fixed relations.
+    - chosen: validity tests for ghosts with several valid values.
+    - unknown, untaken: names whose guard conjuncts are dropped, always or for receives that are not taken.
+    - sorts: elements of further sorts. sort, named: the sort and ids of messages in a system of events.
     """
 
     model: str
@@ -116,7 +120,7 @@ class Tie:
 
     @property
     def functions(self) -> dict[str, z3.FuncDeclRef]:
-        """All fields."""
+        """All fields of the symbolic state."""
         return functions_of(self.state)
 
     @property
@@ -125,11 +129,11 @@ class Tie:
         return [name for name in self.functions if name not in self.stored and name not in self.carried]
 
     def relations(self, history: History) -> dict[str, Value]:
-        """All that a history says."""
+        """Return all relations that a history defines."""
         return pasts(history) | self.given(history)
 
     def fields(self, run: Run, named: Callable[[Id], Id]) -> dict[str, Value]:
-        """The fields that are stored and carried, by the names of their functions, as they are in a run."""
+        """Return the values in a run of the stored and carried fields, by Z3 function name."""
         states = run.states
         copies = {(named(t.message), t.packet.to): t.packet.control for t in run.in_transit.values() if t.message}
         any_copy = {x: control for (x, _), control in copies.items()}
@@ -143,7 +147,7 @@ class Tie:
 
 
 class Symbolic:
-    """The guards of a system and its fields after a step, as functions of a state, without the steps left out."""
+    """A system's guards and updates as Python functions of a state, without the omitted pseudo-code steps."""
 
     def __init__(self, tie: Tie, steps: Steps) -> None:
         self.tie = tie
@@ -161,7 +165,7 @@ class Symbolic:
         }
 
     def is_possible(self, name: str, state: State, j: int, M: Id) -> bool:
-        """Whether j may send or receive M; "receive?": as far as is known where that is not what happens."""
+        """Whether j may send or receive M. The guard "receive?" is for receives that the run does not take."""
         state.constants = {"j": j, "M": M}
         return self.guards[name](state)
 
@@ -177,7 +181,7 @@ class Symbolic:
             yield args, lambda: after(state)
 
     def differs(self, of: str, name: str, state: State, j: int, M: Id, first: tuple[Any, ...], found: Any) -> bool:
-        """Whether the field is not what it is in `found`, for these first arguments and any others."""
+        """Whether the field after the step differs from the model's value `found`, for arguments starting `first`."""
         fields, there = self.tie.stored | self.tie.carried, self.tie.where.get(of)
         for args, value in self.values(of, name, state, j, M, first):
             rest = args[len(first) :]
@@ -188,7 +192,7 @@ class Symbolic:
         return False
 
     def is_right(self, of: str, name: str, state: State, j: int, M: Id, after: Mapping[str, Value]) -> bool:
-        """Whether the ghost is what it must be after the step."""
+        """Whether the ghost has a valid value after the step."""
         function = self.functions[of]
         chosen = (CHOSEN | self.tie.chosen).get(function)
         if chosen:
@@ -208,7 +212,7 @@ def first_difference(tie: Tie, moves: Iterable[Move], steps: Steps = ALL_STEPS) 
 
 
 def difference_in(symbolic: Symbolic, move: Move, seen: Counter[str]) -> str | None:
-    """What differs in one step, if anything does."""
+    """Return the name of the first guard or field that differs in one step, or None."""
     tie, (run, taken, after) = symbolic.tie, move
     history = history_of(run, after)
     named = tie.named(history)
@@ -250,7 +254,7 @@ def actions_of(tie: Tie, steps: Steps = ALL_STEPS) -> dict[str, Action]:
 
 
 def updates(tie: Tie) -> list[tuple[str, str]]:
-    """(action, ghost): the ghosts that an action gives a value of their own."""
+    """Return the pairs (action, ghost) in which the action updates the ghost."""
     return [
         (name, of)
         for name, action in actions_of(tie).items()
@@ -260,7 +264,7 @@ def updates(tie: Tie) -> list[tuple[str, str]]:
 
 
 def forgetful(tie: Tie, action: str, ghost: str) -> Tie:
-    """The tie with a system of which an action leaves a ghost as it was."""
+    """Return the mapping with a mutated system, in which `action` does not update `ghost`."""
     step = getattr(tie, action)
 
     def forgets(s: Any, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:

@@ -1,6 +1,7 @@
-"""A symbolic transition system executed beside the Python model: its state is computed by its own actions alone, and
-what it then allows and stores must be what the model does. For models of which a step is several actions, or that have
-steps of their own, signals and relays.
+"""Conformance testing of a manual proof's transition system against its Python model, over whole runs.
+
+The system runs in lockstep with the model and computes its state by its own actions alone. Its enabled actions and
+fields must match the model's. This suits models with internal steps, signals, relays, or several actions per step.
 """
 
 from __future__ import annotations
@@ -26,26 +27,26 @@ from precede.proofs.steps import ALL_STEPS, Action, Steps
 
 Id = tuple[int, int]
 Taken = tuple[str, tuple[Any, ...]]
-"""An action by its name, and its processes and messages."""
+"""An action's name and arguments."""
 LONGEST = 40
-"""Steps of a run: a token may move for ever."""
+"""The length limit of a run, since a token may circulate for ever."""
 DEFAULTS = {"Bool": False, "Int": 0, "Process": 0, "Message": (0, 0)}
 PASTS = ("sent", "past", "delivered", "covered")
 BEFORE = {"hb": "past", **{f"{of}_before": of for of in ("delivered", "covered", "newest", "latest")}}
-"""What the send of a message fixes: those functions of its sender."""
+"""Relations that a send fixes for its message, each with the sender's relation that it copies."""
 
 
 @dataclass(frozen=True)
 class Stepwise:
-    """A symbolic system and the Python model that it is held against.
+    """The correspondence between a proof's transition system and a Python model.
 
-    observed[field], carried[field]: what the field is in a run, of (follower, ...), or (follower, control, ...) where a
-    copy carries it (`per_copy`: its destination is the second argument); where[field]: for which arguments that is
-    compared. actions[name]: the sorts of the arguments of an action, and the action; `sends`: those that send their
-    last argument. meaning: the actions that a step of the model is. enabled: of some actions, the arguments for which
-    the model can take them; senders: who can send. given: what is known of messages; constants, starts: processes by
-    name, and what is true at first. fixed[action]: function -> its values that the action fixes; in the guard of an
-    action that may be taken, what speaks of them is left out.
+    - observed, carried: each field's value in a run, as a function of (follower, ...) or (follower, control, ...).
+      Fields in `per_copy` have the destination as second argument. where[field]: the arguments to compare.
+    - actions[name]: the argument sorts and the action. sends: the actions that send their last argument.
+    - meaning: maps a step of the model to a sequence of actions.
+    - enabled: for some actions, the arguments with which the model can take them. senders: who can send.
+    - given: relations on messages. constants: named processes. starts: initial values.
+    - fixed[action]: the function values that the action fixes; tests for enabledness drop conjuncts about them.
     """
 
     model: str
@@ -67,7 +68,7 @@ class Stepwise:
 
 
 class System:
-    """The actions as functions of a state, without the steps left out."""
+    """A system's actions as Python functions of a state, without the omitted pseudo-code steps."""
 
     def __init__(self, tie: Stepwise, steps: Steps = ALL_STEPS) -> None:
         self.functions = {function.name(): (of, function) for of, function in functions_of(tie.state).items()}
@@ -86,8 +87,8 @@ class System:
 
 
 class Follower:
-    """The symbolic state in a run: `tables` are its functions, and those that are fixed, by their names; `dests` the
-    messages sent, in their order; `before` the states of the processes before the step that is followed."""
+    """The proof system's state while it follows a run. `tables` has its functions by name, `dests` the sent messages in
+    order, and `before` the process states before the current step."""
 
     def __init__(self, tie: Stepwise, system: System, run: Run) -> None:
         self.tie, self.system, self.run = tie, system, run
@@ -122,7 +123,7 @@ class Follower:
         return {args for args in domains if self._holds(self.system.may[name], state, args)}
 
     def take(self, name: str, args: tuple[Any, ...], dests: frozenset[int] | None) -> bool:
-        """Take an action; whether it was possible."""
+        """Take an action; return False if its guard is false."""
         self._fix(name, args, dests)
         state = self.value
         if not self._holds(self.system.guards[name], state, args):
@@ -150,7 +151,7 @@ class Follower:
         return found
 
     def _fix(self, name: str, args: tuple[Any, ...], dests: frozenset[int] | None) -> None:
-        """What an action fixes for ever."""
+        """Record the function values that an action fixes permanently."""
         i, M = args[0], args[-1]
         if name in self.tie.sends:
             self.dests[M] = dests or frozenset()
@@ -162,7 +163,7 @@ class Follower:
             self.tables.setdefault(function, {}).update(values(self, *args))
 
     def difference(self) -> str | None:
-        """The first field that is not what it is in the run, or action that is not possible just where it is there."""
+        """Return the first field or guard that disagrees with the run, or None."""
         state, known = self.value, pasts(history_of(self.run, self.run))
         observed = {of: known[of] for of in PASTS if of in self.system.functions}
         observed |= {of: self._with(value) for of, value in self.tie.observed.items()}
@@ -205,7 +206,7 @@ class Follower:
 
 
 def first_difference(tie: Stepwise, bounds: Bounds, runs: int, steps: Steps = ALL_STEPS) -> tuple[str | None, int]:
-    """What differs first in random runs, if anything does, and how many actions were compared."""
+    """Return the first difference in random runs (or None), and the number of actions compared."""
     system, chance, compared = System(tie, steps), random.Random(0), 0
     calls = ModelCalls(load_model(tie.model, tie.readings), bounds)
     for _ in range(runs):
@@ -226,7 +227,7 @@ def first_difference(tie: Stepwise, bounds: Bounds, runs: int, steps: Steps = AL
 
 
 def direct(tie: Stepwise, send: Callable[..., Action], receive: Callable[..., Action]) -> Stepwise:
-    """The tie of a model of which a step is one action: (state, process, message, steps) -> action."""
+    """Complete a mapping for a model whose steps are single actions: (state, process, message, steps) -> action."""
 
     def meaning(follower: Follower, taken: StepTaken) -> Iterable[Taken]:
         assert taken.message

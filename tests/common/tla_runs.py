@@ -1,4 +1,4 @@
-"""TLC and the engine on one question, each asked once."""
+"""Cached runs of TLC and of the explicit-state engine on the same problem, for tests that compare the two."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def counts(result: TlcResult | Result) -> tuple[str, int | None, int | None, int
 def state_sets(
     model: str, bounds: Bounds, readings: str = "", properties: tuple[str, ...] = (), ours: str | None = None
 ) -> tuple[TlcResult, StateSets]:
-    """TLC's states with `readings` against those of the engine, with the same readings or with those of `ours`."""
+    """Compare TLC's states under `readings` with the engine's under `ours` (by default the same readings)."""
     calls = calls_of(model, readings, bounds)
     other = calls_of(model, readings if ours is None else ours, bounds)
     with tempfile.TemporaryDirectory() as folder:

@@ -1,4 +1,4 @@
-"""Small models for the tests of runs and traces, each with one thing that RST and its like do not do."""
+"""Toy models for tests of runs and traces. Each shows one feature, such as signals, buffers, relays or joint steps."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from precede.models import Joint, Message, Model, Packet, Signal, Step, paramete
 
 
 def calls_of_toy(model: Model, **bounds: Any) -> ModelCalls:
-    """The toy as a user's own model within `bounds`, on its own channel unless they say otherwise."""
+    """Load a toy as a user model within `bounds`, by default on its own channel."""
     name = f"{Path(__file__)}:{type(model).__name__}"
     return ModelCalls(LoadedModel(name, model, {}, False), Bounds(**({"channel": model.channel} | bounds)))
 
@@ -30,7 +30,7 @@ def send(process: int, *dests: int) -> SendEvent:
 def trace_of(
     model: Model, *events: Event, property: str | None = None, witness: Witness | None = None, **bounds: Any
 ) -> Trace:
-    """The run of a toy that `events` describe."""
+    """Record the trace of a toy model that takes `events`."""
     calls = calls_of_toy(model, **bounds)
     return record(calls, calls.bounds, events, property=property, witness=witness)
 

@@ -1,4 +1,4 @@
-"""Conditions under which precede starts a second process, whatever the machine and the tests before."""
+"""A patch that lets precede start its helper process on any machine and after any earlier test."""
 
 import os
 import threading

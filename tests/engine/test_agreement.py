@@ -1,4 +1,4 @@
-"""The compiled engine finds the states, transitions, depth and shortest counterexamples of the reference explorer."""
+"""Tests that the compiled engine finds the same states, counts and counterexample lengths as the reference explorer."""
 
 from __future__ import annotations
 

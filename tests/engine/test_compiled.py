@@ -1,4 +1,4 @@
-"""Kernels: what they take, how they are kept and loaded."""
+"""Tests of kernels, the functions that Numba compiles to native code: argument types, results, and the disk cache."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def test_a_kernel_computes_what_the_function_does_compiled_and_from_its_file(fol
     for _ in range(2):  # the second kernel finds the files of the first
         again = compiled.kernel(total)
         assert [again(*arguments(*case)) for case in cases] == expected
-    assert len(list(folder.glob("*.kernel"))) == 3  # int, int32 and uint64 with numpy's bool are three kinds
+    assert len(list(folder.glob("*.kernel"))) == 3  # int, int32 and uint64 with numpy's bool are three signatures
 
 
 def test_a_kernel_sees_arrays_that_were_enlarged_in_place(folder: Path) -> None:
@@ -73,7 +73,7 @@ def test_a_kernel_sees_arrays_that_were_enlarged_in_place(folder: Path) -> None:
 
 
 def test_arguments_in_another_order_are_another_kind(folder: Path) -> None:
-    """Here and there the same arrays come one after the other, in tuples of the same classes."""
+    """Both argument lists flatten to the same arrays, in tuples of the same classes."""
 
     def difference(first, second):
         return first[0] - second[0]

@@ -1,4 +1,4 @@
-"""Exact counts of the three algorithms: facts of the algorithms, equal to TLC's (tests/tla)."""
+"""Tests of the exact state counts and counterexample lengths of RST, KS and Jang. TLC finds the same numbers."""
 
 from __future__ import annotations
 

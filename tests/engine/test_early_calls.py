@@ -1,4 +1,4 @@
-"""The search of global states shares the model's calls with a second process, and finds what it finds alone."""
+"""Tests that breadth-first search gives identical results when a worker process evaluates model calls in advance."""
 
 from __future__ import annotations
 

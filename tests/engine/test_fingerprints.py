@@ -1,4 +1,7 @@
-"""Only fingerprints are kept: what is reported stays the same, but that a state may be left out, and how likely."""
+"""Tests of the search that stores only 64-bit fingerprints, against the search that stores full state vectors.
+
+The results must be equal. A hash collision can omit a state, so the search also reports that probability.
+"""
 
 from __future__ import annotations
 
@@ -85,7 +88,7 @@ def test_the_probability_is_that_of_a_birthday() -> None:
 
 @dataclass(frozen=True)
 class Floods(Model):
-    """A send transmits more packets than a message has destinations, so that rows get longer on the way."""
+    """A send transmits more packets than the message has destinations, so state vectors grow during the search."""
 
     direct = False
 

@@ -1,4 +1,7 @@
-"""The second process that takes some of the calls: everything is as without it."""
+"""Tests of the worker process that evaluates a share of the model calls: results must equal those without it.
+
+The main process takes blocks of calls from the front of a batch, and the worker takes them from the back.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity")
 
 
 def found(model: str, many: int, monkeypatch: pytest.MonkeyPatch) -> tuple[dict[str, object], list[object], list[int]]:
-    """What a check says, the model states in their order, and how many calls each turn of a helper made."""
+    """Return the result, the model states in order of discovery, and the size of each batch for the worker."""
     bounds = Bounds(3, 3)
     calls = ModelCalls(load_model(model), bounds)
     turns: list[int] = []
@@ -54,7 +57,7 @@ def found(model: str, many: int, monkeypatch: pytest.MonkeyPatch) -> tuple[dict[
 
 
 def all_but_two(sharing: Sharing, block: int) -> bool:
-    """This process takes all blocks but two, whatever the other has taken."""
+    """Take all blocks but the last two, whatever the other process has taken."""
     return block < sharing.all_blocks - 2  # type: ignore[attr-defined]
 
 

@@ -1,4 +1,7 @@
-"""A search that is cut short says so, with all that it knows; and its results depend on nothing but its question."""
+"""Tests of state, time and memory limits and of interrupts: a stopped search is incomplete and keeps its counts.
+
+Also tests that results depend neither on the hash seed nor on the kernel cache.
+"""
 
 from __future__ import annotations
 

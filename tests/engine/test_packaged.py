@@ -1,4 +1,4 @@
-"""The kernels that travel with the package: they are those of its sources, and a first check compiles nothing."""
+"""Tests of the prebuilt native kernels in the package: they match the sources, and a first check compiles nothing."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def test_the_kernels_of_the_package_are_those_of_its_sources(file: Path) -> None
 
 
 def called_from_python(module: Any) -> set[str]:
-    """The kernels that a module names outside of kernels."""
+    """Return the kernels that a module refers to outside of other kernels."""
     plain = [
         part
         for part in ast.parse(inspect.getsource(module)).body

@@ -1,4 +1,4 @@
-"""A user's property of process states is judged in every state, also one that no step of a single process leads to."""
+"""Tests that a user's property of process states is also checked after a restart and after a joint step."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Random settings of model, readings, channel, load and self-addressing: engine, reference explorer and TLC agree.
+"""Differential test of the engine against the reference explorer and TLC, on random configurations of built-in models.
 
-Long: `pytest -m sweep tests/engine/test_sweep.py`.
+Slow: `pytest -m sweep tests/engine/test_sweep.py`.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ DIRECT = tuple(name for name, model in CATALOG.items() if model().direct)
 
 
 def setting(seed: int, models: tuple[str, ...]) -> ModelCalls:
-    """A random model with random readings in a random small system, the first that fit together."""
+    """Return the first random combination of model, readings and small bounds that is valid."""
     choose = random.Random(seed)
     while True:
         with suppress(UsageError):  # a reading forbids own copies

@@ -1,4 +1,8 @@
-"""One state of those that differ in the numbers of processes only: what is reported is what all states give."""
+"""Tests of symmetry reduction in the explicit-state engine, against the search of all states.
+
+An orbit is a set of states that differ only by a renaming of processes. The search stores one state per orbit, must
+report the same counts and verdicts, and must refuse asymmetric models.
+"""
 
 from __future__ import annotations
 
@@ -94,7 +98,7 @@ def test_the_kept_states_are_as_many_as_the_orbits_of_all_states_renamed_one_by_
 
 
 def renamed_state(state: GlobalState, name: dict[int, int]) -> object:
-    """The pasts of a state, of which its model states are functions, renamed."""
+    """Rename the processes in a state's causal pasts, which determine its model states."""
     locals_, transit = state
     return (
         frozenset((name[p], renamed(past, name)) for p, (_, past) in enumerate(locals_, 1)),

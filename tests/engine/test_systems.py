@@ -1,4 +1,5 @@
-"""Signals, buffers, relays, joint steps, semantic order and faults: the engine against the reference explorer."""
+"""Tests the engine against the reference explorer on signals, buffers, relays, joint steps, semantic order and
+faults."""
 
 from __future__ import annotations
 
@@ -57,7 +58,7 @@ def calls_of(model: Model, settings: dict[str, Any]) -> ModelCalls:
 
 
 def of_naive(state: Global) -> Any:
-    """The state as the engine's states are compared."""
+    """Convert a state of the reference explorer to the common form."""
     locals_ = tuple(("crashed" if o.state == DOWN else o.state, *o[1:]) for o in state.locals)
     network = {
         (key if isinstance(key[0], int) else tuple(key)): value  # type: ignore[index, arg-type]
@@ -67,7 +68,7 @@ def of_naive(state: Global) -> Any:
 
 
 def of_engine(state: WholeState, queued: bool) -> Any:
-    """A bag of what is in transit, or a queue for each channel."""
+    """Convert an engine state to the common form, with a multiset of packets or a queue for each channel."""
     if not queued:
         return state.locals, frozenset(Counter(tuple(item) for item in state.transit).items()), state.faults
     queues: dict[tuple[int, int], tuple[Any, ...]] = {}
@@ -149,7 +150,7 @@ def test_a_message_that_never_reached_a_process_cannot_be_delivered_there() -> N
 @pytest.mark.parametrize("dests", ["unicast", "multicast"])
 @pytest.mark.parametrize("ask", [explore, explore_histories])
 def test_a_message_is_delivered_with_the_destinations_that_it_was_sent_to(ask: Any, dests: str) -> None:
-    """With multicasts the others are a set that could have been chosen too."""
+    """With multicasts, the altered destination set is one that a send could also have chosen."""
 
     class Readdressing(Relay):
         def receive(self, state: Any, packet: Any) -> Any:

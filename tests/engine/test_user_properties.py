@@ -1,4 +1,4 @@
-"""A user's own properties are asked about every local object once, and their shortest counterexamples are found."""
+"""Tests of user-defined properties: each distinct value is checked once, and counterexamples are shortest."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ BOUNDS = Bounds(processes=3, sends=3)
 
 
 def judged(kind: str, needs: set[str], judge: Callable[..., bool]) -> tuple[PropertyResult, int]:
-    """The verdict on KS, and how often the property was asked."""
+    """Check a property on KS; return its result and the number of times that it was called."""
     asked: list[Any] = []
 
     def counted(**values: Any) -> bool:

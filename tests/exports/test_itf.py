@@ -1,4 +1,7 @@
-"""ITF: read by the package of its makers, and back again as the same trace; nothing of a file is believed."""
+"""Tests of export to and import from ITF, the Informal Trace Format of Apalache and Quint.
+
+The package `itf_py` must read every export, a round trip must give the same trace, and imports are validated.
+"""
 
 from __future__ import annotations
 

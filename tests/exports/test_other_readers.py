@@ -1,5 +1,9 @@
-"""Files as other tools write and read them. `tlc/` has real outputs for KS with the reading KS-2a: what TLC 2.15
-printed, and what a newer TLC wrote with -dumpTrace json."""
+"""Tests of files exchanged with other tools: TLC output in several encodings, ITF types, CSV for spreadsheets, and
+terminal escaping.
+
+`tlc/` has real outputs for KS under the reading KS-2a: one printed by TLC 2.15, one written by a newer TLC with
+-dumpTrace json.
+"""
 
 import json
 from pathlib import Path

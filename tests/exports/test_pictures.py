@@ -1,4 +1,4 @@
-"""ShiViz, Mermaid and DOT: the whole run is there, and what a trace says is never taken for their syntax."""
+"""Tests of export to ShiViz, Mermaid and DOT: the whole run is present, and strings from the trace are escaped."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""The exported program takes the run again; what it prints and asserts is the trace's story."""
+"""Tests of exporting a trace as a Python program. Executed, the program must repeat the run and assert its
+violation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""TLA+: TLC follows the exported module, and what TLC printed becomes a trace."""
+"""Tests of exporting a trace as a TLA+ module, which TLC must follow to its end, and of importing TLC's
+counterexamples."""
 
 from __future__ import annotations
 

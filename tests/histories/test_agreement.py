@@ -1,4 +1,8 @@
-"""The histories engine against the state engine: the same verdicts, lengths, local states and packets."""
+"""Tests the histories engine against the explicit-state engine: verdicts, trace lengths, local states and packets.
+
+The histories engine explores process states and packets instead of global states, and pairs them by their causal pasts.
+Full pasts keep all detail; light pasts are a coarser abstraction.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,7 @@ WITHOUT_PAST = ("CausalOrder", "NoNeedlessDelay", "Integrity")
 READINGS = [(name, id + letter) for name in ("rst", "ks", "jang", "ses", "prs", "kimkim")
             for id, (_, reading) in CATALOG[name].readings().items() for letter in reading.variants]  # fmt: skip
 QUICK = ("RST-1b", "KS-32b", "J-8c", "SES-3c", "PRS-2b", "KK-1b")
-"""What runs by default: readings that differ from their models."""
+"""The readings that run by default. Each changes its model's behaviour."""
 
 
 def calls_of(model: str, bounds: Bounds, *readings: str) -> ModelCalls:
@@ -141,7 +145,7 @@ def test_a_state_that_the_past_does_not_tell_is_covered_and_said() -> None:
 
 @pytest.mark.sweep
 def test_light_pasts_bring_ks_packets_that_no_run_brings() -> None:
-    """KS forgets what is settled, so a packet of another past with the same messages can mislead it."""
+    """KS discards obsolete entries, so a packet from another past with the same messages can mislead it."""
     bounds = Bounds(3, 4)
     result = explore_histories(calls_of("ks", bounds), bounds, ("CausalOrder",), weight=LIGHT)
     assert [p.verdict for p in result.properties] == ["incomplete"]

@@ -1,4 +1,4 @@
-"""Does a model treat processes alike? Symmetry is refused where what is compared says no."""
+"""Tests that the histories engine detects a model that treats processes differently, and refuses symmetry reduction."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where the histories engine applies, what it says elsewhere, and how it ends when it is stopped."""
+"""Tests of when the histories engine applies, how it explains a refusal, and how it reports undecided results."""
 
 from __future__ import annotations
 

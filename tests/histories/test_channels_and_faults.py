@@ -1,4 +1,4 @@
-"""Histories on FIFO channels and with faults, against the state engine: the same local states, packets and verdicts."""
+"""Tests the histories engine against the explicit-state engine on FIFO channels and with faults."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ FAULTS = {
 
 
 def compare(loaded, bounds):
-    """Assert that the engines agree, as far as histories give an answer, and return the result by histories."""
+    """Assert that the engines agree wherever histories decide, and return the result of histories."""
     calls = ModelCalls(loaded, bounds)
     histories = explore_histories(calls, bounds, JUDGED, weight=FULL)
     if histories.stopped == ENDLESS:

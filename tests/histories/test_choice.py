@@ -1,4 +1,4 @@
-"""Which engine `auto` takes for FIFO channels, faults, scenarios and packets of the protocol."""
+"""Tests of which engine `--engine auto` selects for FIFO channels, faults, scenarios and relayed packets."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def verdicts(result):
 
 @pytest.fixture
 def early(monkeypatch):
-    """Let small questions count as large."""
+    """Lower the thresholds so that small problems count as large."""
     monkeypatch.setattr(exploration, "FEW_STATES", 1500)
     monkeypatch.setattr(exploration, "SHORT_RUNS", 1000)
     monkeypatch.setattr(exploration, "TRIAL_STATES", 200)

@@ -1,4 +1,7 @@
-"""The argument in small scope: what is together in a reachable global state is compatible, and met in the closure."""
+"""Tests the soundness argument of the histories engine on small bounds, against explicit-state search.
+
+Its fixed point (the closure) must pair a process state with a packet exactly if a reachable global state has both.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ from precede.checker.loading import load_model
 
 
 def closed(calls: ModelCalls, bounds: Bounds, weight: int = FULL) -> tuple[Closure, Decoder, list[tuple[int, int]]]:
-    """The closure, and the pairs of a local state and a packet that were met, in their order."""
+    """Return the closure, its decoder, and its (local state, packet) pairs in order of discovery."""
     space = StateSpace(calls, bounds, None, judge_facts=False)
     decoder = Decoder(space)
     met: list[tuple[int, int]] = []
@@ -56,7 +59,7 @@ def test_the_pairs_that_meet_are_just_those_of_reachable_global_states(bounds: B
 @pytest.mark.parametrize("weight", [FULL, LIGHT])
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 def test_each_pair_is_met_once(model: str, weight: int) -> None:
-    """With light pasts packets come late: after their messages are known to others."""
+    """With light pasts a packet may be discovered late, after other processes know its message."""
     bounds = Bounds(3, 3)
     _, _, met = closed(ModelCalls(load_model(model, []), bounds), bounds, weight)
     assert len(met) == len(set(met))

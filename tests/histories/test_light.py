@@ -1,4 +1,7 @@
-"""What light pasts meet beyond what runs reach: their local states against those of full pasts, seen as lightly."""
+"""Tests how much the histories engine over-approximates with light pasts, its coarse abstraction of causal pasts.
+
+The oracle is the set of local states under full pasts, projected to the light abstraction.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +21,8 @@ from precede.checker.loading import load_model
 
 
 def seen_lightly(bounds: Bounds, weight: int) -> tuple[int, set[Any]]:
-    """How many local states the closure of RST has, and them with what light pasts say: the model state, which messages
-    are known, with their destinations, and which are delivered here."""
+    """Return the number of local states in the closure of RST, and their projections to light pasts: the model state,
+    the known messages with their destinations, and those delivered here."""
     space = StateSpace(ModelCalls(load_model("rst", []), bounds), bounds, None, judge_facts=False)
     with Watch(Limits(), None) as watch:
         closure = Closure(space, UserJudge(Decoder(space), ()), watch, weight)
@@ -51,7 +54,7 @@ def seen_lightly(bounds: Bounds, weight: int) -> tuple[int, set[Any]]:
 def test_light_pasts_meet_all_that_full_pasts_meet_and_little_more(
     bounds: Bounds, light: int, full: int, excess: int
 ) -> None:
-    """In 24 of 26,660 local states of four processes a process knows messages of pasts that agree only lightly."""
+    """With four processes, 24 of 26,660 local states combine pasts that agree only in the light abstraction."""
     (light_count, met), (full_count, reached) = seen_lightly(bounds, LIGHT), seen_lightly(bounds, FULL)
     assert (light_count, full_count) == (light, full)
     assert reached <= met

@@ -1,4 +1,7 @@
-"""Models that keep messages back or have packets of their own: what is met is just what runs reach."""
+"""Tests the histories engine against explicit-state search on models with buffers, relays or control messages.
+
+Its fixed point (the closure) must contain exactly the reachable process states and packets, or stay undecided.
+"""
 
 from __future__ import annotations
 
@@ -83,7 +86,7 @@ LOCAL_MODELS = [name for name, model in CATALOG.items() if not model.direct and 
 )
 @pytest.mark.parametrize("name", LOCAL_MODELS)
 def test_every_model_of_the_catalogue_gets_what_runs_reach_or_is_left_undecided(name: str) -> None:
-    """Left undecided are those whose token circulates for ever, and one that acknowledges all that is sent again."""
+    """Undecided are the models whose token circulates for ever, and one that acknowledges every retransmission."""
     for bounds in (Bounds(3, 2, dests=CATALOG[name].load), Bounds(2, 3, dests=CATALOG[name].load)):
         calls = calls_of(name, bounds)
         if why_not(calls, bounds) is not None:
@@ -99,7 +102,7 @@ def test_every_model_of_the_catalogue_gets_what_runs_reach_or_is_left_undecided(
 
 
 def met(calls: ModelCalls, bounds: Bounds) -> set[Any]:
-    """The pairs of a process state and something in transit to it that the closure puts together, as values."""
+    """Return the closure's pairs of a process state and a packet in transit to it, as Python values."""
     space = StateSpace(calls, bounds, None, judge_facts=False)
     decoder = Decoder(space)
     with Watch(Limits(), None) as watch:
@@ -114,7 +117,7 @@ def met(calls: ModelCalls, bounds: Bounds) -> set[Any]:
 
 
 def together(calls: ModelCalls, bounds: Bounds) -> set[Any]:
-    """Those of all reachable global states."""
+    """Return the same pairs for all reachable global states."""
     space = StateSpace(calls, bounds, None, judge_facts=False)
     decoder = Decoder(space)
     pairs = set()

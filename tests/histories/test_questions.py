@@ -1,4 +1,8 @@
-"""What the closure meets and no run brings: violations, copies, labelled steps; and runs that are not the shortest."""
+"""Tests of how the histories engine handles over-approximation.
+
+Its fixed point (the closure) can contain states that no run reaches. So it must confirm each violation, model error and
+labelled step with a real run, and may call a counterexample shortest only if that is known.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Process symmetry of histories: the same verdicts, and the reduced search stands for all that is met without it."""
+"""Tests of symmetry reduction in the histories engine: the same verdicts and state counts as the unreduced search."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""X-1a: causal order over arrivals."""
+"""Tests of causal order defined over arrivals instead of deliveries (reading X-1a). The reference explorer shows that
+none of the tested algorithms guarantees it."""
 
 from __future__ import annotations
 

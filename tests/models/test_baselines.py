@@ -1,4 +1,8 @@
-"""What exhaustive exploration of small bounds says of the baselines, and of each of their readings."""
+"""Exhaustive checks of the baseline algorithms (null, oracle, SES, BSS, PRS, Kim-Kim) at small bounds, under each
+reading (interpretation of an ambiguous step).
+
+The tests pin state counts and counterexample lengths, and cross-check the engine with the reference explorer.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Every model far beyond exhaustive reach: 8 processes, up to 40 sends, runs drawn by Hypothesis, driven to their ends.
+"""Random tests of every model at bounds too large for exhaustive search: up to 8 processes and 40 sends.
 
-That nothing is found here is evidence and no proof; the exhaustive tests are elsewhere.
+A Hypothesis state machine generates each run and then drives it to its end. Passing is evidence, not proof.
 """
 
 from __future__ import annotations

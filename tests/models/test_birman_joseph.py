@@ -1,4 +1,5 @@
-"""BJ, as models/README.md states it: what travels along, what BJ-1 changes, what loss and crashes do."""
+"""Tests of the Birman-Joseph model, which piggybacks earlier messages on each packet: single steps, the readings of
+which messages to piggyback (BJ-1), and small explorations with faults by the reference explorer."""
 
 from __future__ import annotations
 

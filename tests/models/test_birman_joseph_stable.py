@@ -1,4 +1,5 @@
-"""BJ with acknowledgements: what is forgotten, what is sent again, and what a survivor can still pass on."""
+"""Tests of Birman-Joseph with acknowledgements: discarding stable messages, retransmission, and forwarding the messages
+of a crashed process. Small bounds are checked with the reference explorer."""
 
 from __future__ import annotations
 
@@ -139,7 +140,7 @@ def test_as_many_losses_as_repeats_are_made_good(
 
 
 def survivors_lack(naive: ReferenceExplorer, found: Found) -> tuple[int, int]:
-    """Of the states in which nothing moves, those where a survivor knows of a message that another has not got."""
+    """Return the number of quiescent states, and of those in which a survivor lacks a message that another knows."""
     stuck = [g for g in found.states if not naive.moves(g)]
     lacking = 0
     for state in stuck:

@@ -1,4 +1,4 @@
-"""BSS in one group, as models/README.md states it, and what the readings change."""
+"""Tests of single steps of BSS (Birman, Schiper and Stephenson's vector clocks) in one group, under each reading."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""BSS in overlapping groups, only changed vectors sent: BSS-4."""
+"""Tests of BSS (vector clocks) for overlapping groups when packets carry only the changed vectors (readings BSS-4).
+
+Single steps are checked by hand, and small bounds with the reference explorer.
+"""
 
 from __future__ import annotations
 

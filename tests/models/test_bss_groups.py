@@ -1,4 +1,5 @@
-"""BSS in overlapping groups, as models/README.md states it, and what BSS-3 changes."""
+"""Tests of BSS with one vector clock for each overlapping group, and of whether a process needs the vectors of other
+groups (BSS-3). Single steps are checked by hand, and small bounds with the reference explorer."""
 
 from __future__ import annotations
 

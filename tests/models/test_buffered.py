@@ -1,4 +1,8 @@
-"""Delivery from a buffer: does the choice among waiting packets matter, and may a process block?"""
+"""Tests of the wrapper that buffers packets on arrival and delivers them later.
+
+The reference explorer checks whether the choice among buffered packets matters (X-3), and whether a process may block
+while a packet waits (X-6).
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from reference_explorer import explored
 
 ZERO = ((0, 0, 0),) * 3
 WAITS = ((0, 0, 1), (0, 0, 0), (0, 0, 0))
-"""What a message says that waits, at 3, for the first of process 1."""
+"""The matrix of a message that must wait at process 3 for the first message of process 1."""
 
 
 def copy(sender: int, number: int, matrix: tuple[tuple[int, ...], ...] = ZERO) -> Packet:
@@ -89,7 +93,7 @@ def test_the_packets_and_facts_are_those_of_the_inner_model() -> None:
 
 
 BY_CHOICE = {"NoNeedlessDelay": 4}
-"""What could be delivered is put off while an older arrival is there."""
+"""The violation when a deliverable packet has to wait behind an older arrival."""
 STUCK, STUCK_IN_FIFO = {"NoNeedlessDelay": 4, "Delivery": 4}, {"NoNeedlessDelay": 4, "Delivery": 6}
 
 

@@ -1,4 +1,7 @@
-"""The centralised organisation of Kshemkalyani and Singhal, Section 7.1, and what KS-29 changes."""
+"""Tests of ordering through a central coordinator (Kshemkalyani and Singhal, Section 7.1) and its readings (KS-29).
+
+Single steps are checked by hand, and small bounds with the reference explorer.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Lemma 8: 2n identifiers order chains of one and of two messages, and no longer ones."""
+"""Tests of Kshemkalyani and Singhal's Lemma 8: 2n identifiers per packet order causal chains of one or two messages,
+but not longer ones. Small bounds are checked with the reference explorer."""
 
 from __future__ import annotations
 

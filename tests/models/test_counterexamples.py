@@ -1,4 +1,5 @@
-"""Shortest runs after which a reading keeps information that Kshemkalyani and Singhal's constraints do not require."""
+"""Regression tests on shortest runs after which a reading of KS or Jang stores a redundant fact, one that Kshemkalyani
+and Singhal's propagation constraints do not require. The default readings store none on the same runs."""
 
 from __future__ import annotations
 

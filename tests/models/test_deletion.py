@@ -1,4 +1,7 @@
-"""Deleting in place leads to exactly what some order of the pairs leads to."""
+"""Tests of the two ways to delete log entries, given (victim, cause) pairs: in place, or after marking all victims.
+
+The oracle for in-place deletion tries every permutation of the pairs.
+"""
 
 from __future__ import annotations
 

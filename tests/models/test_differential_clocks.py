@@ -1,4 +1,8 @@
-"""SK under BSS, as models/README.md states it, and what SK-1 and SK-2 change."""
+"""Tests of BSS with Singhal and Kshemkalyani's differential vector clocks, where packets carry only changed entries.
+
+The readings SK-1 (which events count) and SK-2 (when a vector is rebuilt) are checked by hand and with the reference
+explorer.
+"""
 
 from __future__ import annotations
 

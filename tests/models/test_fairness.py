@@ -1,4 +1,5 @@
-"""X-11: is fairness of every receipt needed, or is it enough that every process goes on receiving?"""
+"""Tests of two fairness assumptions (X-11): every enabled receipt happens eventually, or only every process keeps
+receiving. The tests look for starving cycles in the reference explorer's state graph."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""The steps of Gambhire and Kshemkalyani, Figure 3, and single runs in which a reading goes wrong."""
+"""Tests of single steps of Gambhire and Kshemkalyani's algorithm (their Figure 3), and of scripted runs in which an
+alternative reading violates a property."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""What exhaustive exploration says of Gambhire and Kshemkalyani's Figure 3 and of its readings."""
+"""Exhaustive checks of Gambhire and Kshemkalyani's algorithm (their Figure 3) and its readings at small bounds, with
+the reference explorer. One test maps its states to those of RST, the matrix algorithm, and compares the graphs."""
 
 from __future__ import annotations
 
@@ -24,7 +25,7 @@ Bounds = tuple[tuple[str, Any], ...]
 
 
 class Verdict(NamedTuple):
-    """Of one exploration."""
+    """The counts and the counterexample lengths of one exploration."""
 
     states: int
     transitions: int

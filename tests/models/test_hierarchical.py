@@ -1,4 +1,5 @@
-"""The hierarchical organisation of Kshemkalyani and Singhal, Section 7.1, and what KS-30 changes."""
+"""Tests of ordering through clusters and their representatives (Kshemkalyani and Singhal, Section 7.1), with its
+readings (KS-30). Single steps are checked by hand, and small bounds with the reference explorer."""
 
 from __future__ import annotations
 
@@ -21,7 +22,7 @@ def sets(*groups: set[int]) -> Sets:
 
 
 def ordered(model: Hierarchical, processes: int) -> dict[tuple[int, ...], str]:
-    """The zones, and what orders the messages in each."""
+    """Return the name of the ordering algorithm of each zone."""
     return {tuple(sorted(zone)): type(inner).__name__ for zone, inner in model.orderings(processes).items()}
 
 

@@ -1,4 +1,5 @@
-"""Jang: the steps of Section 4.2, and what the readings change."""
+"""Tests of the algorithm of Jang et al.: the steps of their Section 4.2 under each reading (J-1 to J-11), and small
+explorations with the reference explorer."""
 
 from __future__ import annotations
 

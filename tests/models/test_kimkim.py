@@ -1,4 +1,5 @@
-"""Kim-Kim as models/README.md states it, and what KK-1 changes: nothing."""
+"""Tests of the Kim-Kim model, where a broadcast names its direct predecessors (DP). Both variants of the reading KK-1
+keep the same DP in all states of a small bound."""
 
 from __future__ import annotations
 

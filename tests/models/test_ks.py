@@ -1,4 +1,4 @@
-"""KS: the worked examples of Kshemkalyani and Singhal, Section 4.4, and what the readings change."""
+"""Tests of single steps of KS: the worked examples of Kshemkalyani and Singhal's Section 4.4, and each reading."""
 
 from __future__ import annotations
 

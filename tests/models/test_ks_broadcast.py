@@ -1,4 +1,7 @@
-"""KS with constant Dests is BSS: LOG is a vector clock. But Dests is not constant in KS, which carries less."""
+"""Tests of KS specialised to broadcast, where the destination sets are constant and the log becomes a vector clock.
+
+The reference explorer shows that its state graph equals that of BSS, and that plain KS carries less.
+"""
 
 from __future__ import annotations
 

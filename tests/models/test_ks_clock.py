@@ -1,4 +1,5 @@
-"""KS with a clock that ticks at deliveries or at all events (KS-15)."""
+"""Tests of KS with a clock that also ticks at deliveries, or at all events (reading KS-15). The reference explorer
+shows that the properties still hold."""
 
 from __future__ import annotations
 

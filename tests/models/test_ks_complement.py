@@ -1,4 +1,7 @@
-"""KS with complement encoding (KS-4, Section 6.2): the same algorithm in other words."""
+"""Tests of KS that sends a destination set or its complement, whichever is smaller (Section 6.2, reading KS-4).
+
+The reference explorer shows that the encoding changes no run, unless the set of processes changes.
+"""
 
 from __future__ import annotations
 

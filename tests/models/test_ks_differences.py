@@ -1,4 +1,5 @@
-"""KS without duplicate information (KS-8, Section 3.5)."""
+"""Tests of KS that omits entries already sent on the same channel (Section 3.5, reading KS-8): single steps, scripted
+runs, and small explorations with the reference explorer."""
 
 from __future__ import annotations
 

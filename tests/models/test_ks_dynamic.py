@@ -1,4 +1,5 @@
-"""KS with processes that join and leave (KS-5)."""
+"""Tests of KS with processes that join and leave (reading KS-5). The reference explorer shows that the properties hold
+only if a joining process gets a new id."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""KS on hardware multicast (KS-9): the same deliveries and logs; more on the multicast itself."""
+"""Tests of KS on hardware multicast (reading KS-9), where all destinations get the same packet. Deliveries and logs
+equal those of plain KS; only the packets carry redundant facts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""KS with arrivals: the lookahead of Section 4.5 (KS-3) and the forms of the wait (KS-13)."""
+"""Tests of KS with a lookahead (Section 4.5, reading KS-3), which merges a packet's entries into the log while the
+packet still waits, and of the forms of that wait (KS-13).
+
+Scripted runs and the reference explorer show which variants violate causal order.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""KS: what exhaustive exploration says of the readings of its steps, at 3 processes and 3 multicasts."""
+"""Exhaustive checks of the readings of KS (interpretations of its ambiguous steps) with the reference explorer, mostly
+for 3 processes and 3 multicasts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""KS with sequence numbers (KS-31, KS-1c): what they add where channels are not FIFO."""
+"""Tests of KS with sequence numbers on each channel (readings KS-31, KS-1c). They only put arrivals in FIFO order."""
 
 from __future__ import annotations
 

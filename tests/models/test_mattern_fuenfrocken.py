@@ -1,4 +1,5 @@
-"""Mattern-Fuenfrocken: unicasts are ordered by the buffers alone; multicasts need a release."""
+"""Tests of Mattern and Fuenfrocken's protocol, which orders unicasts with buffers and acknowledgements alone;
+multicasts also need a release signal. Small bounds are checked with the reference explorer."""
 
 from __future__ import annotations
 

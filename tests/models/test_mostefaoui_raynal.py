@@ -1,4 +1,8 @@
-"""Mostefaoui-Raynal as models/README.md states it, and what MR-1 and MR-2 change."""
+"""Tests of Mostefaoui and Raynal's protocol, which orders messages in overlapping groups by phases, under the readings
+MR-1 and MR-2. A "null" is a control message that announces a phase.
+
+Single steps and deadlocking runs are checked by hand, and small bounds with the reference explorer.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""The two ends of every comparison: nothing carried, and everything."""
+"""Tests of the two extreme baselines: `Null` carries no control information, and `Oracle` carries the whole causal
+past."""
 
 from __future__ import annotations
 
@@ -29,7 +30,7 @@ def test_null_carries_and_remembers_nothing() -> None:
 
 
 def sent(*messages: Message) -> list[Step]:
-    """Process 1 of 3 sends these."""
+    """Return the steps in which process 1 of 3 sends these messages."""
     steps, state = [], Oracle().start(1, 3)
     for message in messages:
         steps.append(one(Oracle().send(state, message)))

@@ -1,4 +1,5 @@
-"""Hybrid buffering, Cykas and isolated buffers: facts beyond their rows in the registry."""
+"""Tests of the algorithms that delay messages at the sender (hybrid buffering, Cykas, isolated buffers), beyond their
+entries in the claims registry: starvation, retransmission and larger bounds."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""PRS as models/README.md states it, and what the readings change."""
+"""Tests of single steps of PRS (Prakash, Raynal and Singhal), whose packets carry causal barriers (CB), under each
+reading."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Psync, as models/README.md states it, what PS-1 changes, and its requests where channels lose."""
+"""Tests of Psync, where a message names the leaves of its sender's context graph: subsets as destinations (PS-1), and
+the variant that requests lost messages. Small bounds are checked with the reference explorer."""
 
 from __future__ import annotations
 

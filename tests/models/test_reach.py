@@ -1,7 +1,8 @@
-"""Every model in its default reading, exhausted at 3 processes and 4 sends of its widest load, in less than a minute.
+"""Performance and regression test: each model, in its default reading, is explored completely with 3 processes and 4
+sends in under a minute, with the expected state counts.
 
-A sweep: `pytest -m sweep tests/models/test_reach.py --durations=0` prints the seconds. Timings mean something only on a
-machine that does nothing else.
+`pytest -m sweep tests/models/test_reach.py --durations=0` prints the times. They are meaningful only on an idle
+machine.
 """
 
 from __future__ import annotations

@@ -1,4 +1,5 @@
-"""RST as models/README.md states it."""
+"""Tests of RST (Raynal, Schiper and Toueg's matrix algorithm) under each reading: single steps by hand, and small
+bounds with the reference explorer. The tests of message identities in place of counts (X-5) also cover PRS."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""SA: worked steps, and what exhaustive exploration of small bounds says of each reading."""
+"""Tests of SA (Sanchez and Alvarez), which keeps its matrix below K non-zero entries by sending extra messages.
+
+Single steps are checked by hand, and each reading at small bounds with the reference explorer.
+"""
 
 from __future__ import annotations
 

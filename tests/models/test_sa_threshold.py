@@ -1,4 +1,5 @@
-"""SA: what the threshold does: which values work, how large matrices get, and when extra messages never end."""
+"""Tests of the threshold K of SA (Sanchez and Alvarez), the number of non-zero matrix entries above which a process
+sends extra messages: which values work, how large matrices get, and when extra messages never stop."""
 
 from __future__ import annotations
 
@@ -168,7 +169,7 @@ Relative = tuple[int | None, ...]
 
 
 def shape(states: list[SAState], network: list[Packet | Signal]) -> object:
-    """All counts relative to what is delivered: two global states of one shape go on alike."""
+    """Return the state with counts relative to the deliveries. States with the same result behave alike."""
 
     def relative(b: int, column: Vector) -> Relative:
         return tuple(x - states[b - 1].DELIV[k] if x else None for k, x in enumerate(column))

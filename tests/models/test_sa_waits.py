@@ -1,4 +1,5 @@
-"""SA: messages that wait for extra messages alone, and how long such chains of waits get (SA-18)."""
+"""Tests of needless waits in SA (Sanchez and Alvarez): a user message can wait only for extra messages, each of which
+waits for the next. Such chains have no bound on their length (SA-18)."""
 
 from __future__ import annotations
 

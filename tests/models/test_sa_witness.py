@@ -1,4 +1,7 @@
-"""SA: what the counts of a matrix stand for, user and extra messages, with a witness of what was sent."""
+"""Tests of which user and extra messages the counts in the matrix of SA (Sanchez and Alvarez) stand for.
+
+`SAWitness` adds a ghost record of the sent messages to SA; the reference explorer enumerates its states.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Causal separators as models/README.md states it, and what RV-1 changes."""
+"""Tests of causal separators, where each zone of processes orders its own messages and gateways forward between zones,
+under the readings RV-1. Single steps are checked by hand, and small bounds with the reference explorer."""
 
 from __future__ import annotations
 

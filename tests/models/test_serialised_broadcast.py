@@ -1,4 +1,5 @@
-"""Serialised broadcast: one pair is enough, if the token hands it over and own broadcasts count in their turn."""
+"""Tests of broadcast serialised by a token. One (sender, number) pair per packet suffices, if the token carries the
+pair and a sender counts its own broadcast in order. Small bounds are checked with the reference explorer."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Serialised multicast: a pair for each destination is enough, if the token hands the pairs over."""
+"""Tests of multicast serialised by a token. One (sender, number) pair per destination suffices, if the token carries
+the pairs. Small bounds are checked with the reference explorer."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""SES as models/README.md states it, and what the readings change."""
+"""Tests of single steps of SES (Schiper, Eggli and Sandoz), whose packets carry a vector clock and (destination,
+vector) pairs, under each reading."""
 
 from __future__ import annotations
 

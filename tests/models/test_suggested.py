@@ -1,4 +1,5 @@
-"""Models that the papers suggest and do not work out: semantic order on KS, encodings of O_M, and variants of SA."""
+"""Tests of models that the papers suggest but do not work out: semantic order on KS, compact encodings of KS packets,
+and variants of SA. Simulations of random workloads compare them with the original algorithms."""
 
 from __future__ import annotations
 

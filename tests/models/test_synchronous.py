@@ -1,4 +1,5 @@
-"""Synchronous unicast needs no control information; multicast does, unless all copies are delivered in one step."""
+"""Tests of synchronous communication, with the reference explorer. Unicast needs no control information; multicast
+does, unless all destinations deliver in one step."""
 
 from __future__ import annotations
 

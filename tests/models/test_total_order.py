@@ -1,4 +1,5 @@
-"""The two baselines for total order keep what they claim, and need what they assume."""
+"""Tests of the two total-order baselines, ABCAST (agreed priorities) and Lamport's logical clocks: their claimed
+properties hold, and fail when an assumption is dropped."""
 
 import pytest
 

@@ -1,4 +1,5 @@
-"""A multicast as unicasts (X-7): causal order of unicasts is not causal order of multicasts."""
+"""Tests of the wrapper that sends a multicast as separate unicasts (X-7). The reference explorer shows that ordering
+the unicasts causally does not order the multicasts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""What exhaustive exploration of small bounds says of each algorithm and of each of its readings."""
+"""Exhaustive checks of RST, KS and Jang at small bounds with the reference explorer: state counts and counterexample
+lengths under each reading (interpretation of an ambiguous step), and coverage of the labelled steps."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""X-8: what the counters of RST and SES assert, against the required set and against KS."""
+"""Tests of the wrapper `@facts` (X-8), which translates the counters of RST and SES into facts about undelivered
+messages. The facts are compared with the required ones and with those of KS."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Models wrapped by name, as in ks@oldest, and what the rows X-3, X-6 and X-7 find."""
+"""Tests of selecting a wrapper by name, as in `ks@oldest`, and of the violations that buffering (X-3), blocking (X-6)
+and splitting multicasts (X-7) cause."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Pages opened in the browser."""
+"""Fixtures for tests of the HTML trace viewer: a sample counterexample, and a function that opens a page in the
+browser."""
 
 from pathlib import Path
 

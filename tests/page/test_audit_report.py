@@ -1,4 +1,4 @@
-"""The page of an audit leads from each violation to its run, with the names of the log as text."""
+"""Browser test of the HTML report of an audit: each violation links to its run, and names from the log are escaped."""
 
 import json
 

@@ -1,4 +1,5 @@
-"""The page as a file: one, self-contained, and nothing in it can be mistaken for markup."""
+"""Tests of building the trace viewer as one self-contained HTML file: script bundling, escaping of embedded data, the
+content security policy, and size."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`precede teach` in a real browser."""
+"""Browser tests of the interactive lessons that `precede teach` writes."""
 
 import pytest
 

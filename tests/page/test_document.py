@@ -1,4 +1,5 @@
-"""What a page shows of a run: steps, statements, truths, other steps, and how the violation comes about."""
+"""Tests of the data that the trace viewer gets for a run: its steps, the executed statements, the value of each
+property after each step, and the explanation of the violation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""What a page says of control information is what the history requires."""
+"""Tests of how the trace viewer classifies each item of control information (required, redundant, missing). The oracle
+is the set of facts that the causal past requires."""
 
 from __future__ import annotations
 

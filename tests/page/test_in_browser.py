@@ -1,4 +1,5 @@
-"""The page in a real browser: stepping, keys, addresses, light, hostile traces, long runs."""
+"""Browser tests of the trace viewer: stepping, keys, URL fragments, highlighting of the causal past, escaping, export
+and long runs."""
 
 from __future__ import annotations
 

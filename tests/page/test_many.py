@@ -1,4 +1,4 @@
-"""Many runs on one page, and runs in notebooks."""
+"""Tests of the gallery, an HTML index of many traces, and of showing traces and results in Jupyter notebooks."""
 
 from __future__ import annotations
 

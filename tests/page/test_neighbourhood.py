@@ -1,4 +1,8 @@
-"""The states that a page holds for branching, and the values that it blames for a wait."""
+"""Tests of the neighbourhood, the part of the state graph that a page embeds so that the reader can branch off the run,
+and of blockers, the values that make a packet wait.
+
+The oracles are the engine's counts, reachability by NetworkX, and the delivery conditions of RST and BSS.
+"""
 
 from dataclasses import replace
 

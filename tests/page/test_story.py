@@ -1,4 +1,5 @@
-"""A run as a story, in a real browser: play, reasons for waits, names, colours, branches, two runs, phones."""
+"""Browser tests of the trace viewer's playback: narration, explanations of waits, branching off a run, two runs side by
+side, and phone screens."""
 
 import random
 import sys

@@ -1,6 +1,6 @@
-"""Lemmas of Gambhire and Kshemkalyani (HiPC 2000) that do not hold as they are stated, and what Section 3.4 needs.
+"""Counterexamples to lemmas of Gambhire and Kshemkalyani (HiPC 2000) as stated, and a condition for their Section 3.4.
 
-Definition 5 and Figure 3 are written here once more, with no code of precede. Theorem 1 is not touched by any of this.
+This file implements Definition 5 and Figure 3 independently of precede. Their Theorem 1 is not affected.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Two remarks of Jang, Park, Cho and Yoon (FTDCS 1997) that do not hold as they are stated.
+"""Counterexamples to two remarks of Jang, Park, Cho and Yoon (FTDCS 1997).
 
-The algorithm is written here once more, step by step from Section 4.2, with no code of precede. S2 strikes the
-destination j, as Section 4.1 says it.
+This file implements their Section 4.2 step by step, independently of precede. S2 removes the destination j, as Section
+4.1 says.
 """
 
 from __future__ import annotations

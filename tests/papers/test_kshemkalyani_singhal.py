@@ -1,6 +1,6 @@
-"""Two remarks of Kshemkalyani and Singhal (Distributed Computing 11(2), 1998) that do not hold as they are stated.
+"""Counterexamples to two remarks of Kshemkalyani and Singhal (Distributed Computing 11(2), 1998).
 
-The algorithm is written here once more, step by step from Section 4.3, with no code of precede.
+This file implements their Section 4.3 step by step, independently of precede.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""How large the messages of Sanchez and Alvarez (DISC 2000) are, in the two ways to read when extra messages are sent.
+"""Message sizes in the algorithm of Sanchez and Alvarez (DISC 2000), under two readings of when extra messages are
+sent.
 
-The algorithm of Section 3 is written here once more, with a small simulation and no code of precede.
+This file implements their Section 3 and a small simulation, independently of precede.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""`precede audit` from end to end: formats of logs, planted violations, answers, exit codes."""
+"""End-to-end tests of `precede audit`, which checks a log for causal-order violations.
+
+The inputs are public ShiViz logs, generated logs with planted violations, and precede's own traces, whose verdict is
+compared with one computed from the checker's causal pasts.
+"""
 
 import json
 import shutil
@@ -153,7 +157,7 @@ def test_a_random_trace_is_judged_as_the_checker_judges_its_pasts(capsys, tmp_pa
 
 
 def holds_along(trace):
-    """CausalOrder by the checker's own pasts, which it builds from sends and deliveries."""
+    """Return whether the trace satisfies CausalOrder, by the checker's own causal pasts."""
     pasts, sent, delivered = {}, {}, {p: set() for p in range(1, 4)}
     for step in trace.steps:
         if step.is_send:

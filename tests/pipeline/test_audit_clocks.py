@@ -1,4 +1,7 @@
-"""Messages inferred from vector clocks, and what is wrong with clocks."""
+"""Tests of inferring messages from the vector clocks in a log, and of reporting inconsistent clocks.
+
+The oracle computes the clocks of a random run whose messages are known.
+"""
 
 import json
 
@@ -38,7 +41,7 @@ def messages(found):
 
 
 def clocked(events):
-    """The clocks of a run, each event one tick, and the receptions that bring news: (sender:its event, receiver)."""
+    """Return a run's vector clocks, and (send event, receiver) for each receipt that advances the sender's entry."""
     clocks, carried, found, news = {}, {}, [], []
     for p, kind, m, _ in events:
         clock = clocks.setdefault(p, {})

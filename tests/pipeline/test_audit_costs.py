@@ -1,4 +1,5 @@
-"""What causal order would have cost on the traffic of a log, by the models and by the compiled algorithms."""
+"""Tests of the control information and delays that each algorithm would have caused on the traffic of a log. The
+compiled algorithms must agree with the Python models."""
 
 import pytest
 

@@ -1,4 +1,7 @@
-"""`--follow` says each violation when it happens, agrees with the definition, and forgets old messages."""
+"""Tests of `precede audit --follow`, the online monitor: it reports each violation at once and uses bounded memory.
+
+The oracle is `Reference`, a direct implementation of the definitions.
+"""
 
 import subprocess
 import sys

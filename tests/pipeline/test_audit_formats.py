@@ -1,4 +1,5 @@
-"""Logs as people have them give the verdict of the clean log, or say what was not understood."""
+"""Tests of reading logs in many real-world formats. Each must give the verdict of the same run in the standard format,
+computed by `Reference`, or say what the reader did not understand."""
 
 import gzip
 import json

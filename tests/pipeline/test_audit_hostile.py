@@ -1,4 +1,5 @@
-"""Hostile logs: broken lines, control characters, markup, expressions that backtrack for ever, files that are none."""
+"""Tests of `precede audit` on bad input: broken lines, control characters, markup, regular expressions that backtrack
+for ever, and files that are not logs."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""`--model` names the first event of a log that the algorithm does not allow."""
+"""Tests of `precede audit --model`, which finds the first event of a log that the given algorithm would not allow."""
 
 import pytest
 

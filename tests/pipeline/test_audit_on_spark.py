@@ -1,4 +1,5 @@
-"""The audit through Spark gives the answer of one process; it can be stopped and goes on."""
+"""Tests that an audit on Spark gives the same result as one process, and that an interrupted or killed audit
+resumes."""
 
 import json
 import os

@@ -1,4 +1,8 @@
-"""The audit says of every small run what the definitions say of it."""
+"""Tests of the audit's classification of small random runs as synchronous, causal, FIFO or none of these.
+
+The oracle is `Reference`, a direct implementation of the definitions. A crown is a cycle of messages that shows that a
+run is not synchronous.
+"""
 
 import random
 

@@ -1,4 +1,5 @@
-"""An audit reads the same events with and without Spark, whatever the files are called."""
+"""Tests that an audit reads the same events with and without Spark, for any file name and any split of a file into
+parts."""
 
 import shutil
 import sys

@@ -1,4 +1,5 @@
-"""Study, audit and explore on a standalone cluster: on a shared path, on HDFS, and with a packed Python."""
+"""Tests of `study`, `audit` and `explore` on a standalone Spark cluster: with a shared path, with HDFS, and with a
+packed Python environment. The results must equal those of one process."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Exploration on Spark against the engine in memory: the same counts, verdicts, lengths; and whole levels on disk."""
+"""Tests of breadth-first exploration on Spark, which stores each level of states on disk.
+
+The oracle is the in-memory engine: counts, verdicts and counterexample lengths must agree. Further tests cover resuming
+and damaged folders.
+"""
 
 from __future__ import annotations
 
@@ -215,7 +219,7 @@ def test_the_question_is_kept_with_the_answer(tmp_path: Path) -> None:
 
 
 def table(out: Path, name: str) -> list[dict[str, Any]]:
-    """All rows of a table, in an order of their own."""
+    """Return all rows of a stored table in a canonical order."""
     rows: list[dict[str, Any]] = []
     for part in sorted((out / name).glob("level=*")):
         rows += pq.read_table(part, partitioning=None).to_pylist()

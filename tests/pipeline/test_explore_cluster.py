@@ -1,4 +1,5 @@
-"""`precede explore` on a standalone cluster of one master and two workers: as `precede check`, or one line."""
+"""Tests of `precede explore` on a standalone Spark cluster. It gives the result of `precede check`, or a one-line error
+if the cluster is misconfigured."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""The folder of an exploration, opened without Spark: folders of other versions, and of other makers."""
+"""Tests of the output folder of an exploration, without Spark: paths and URIs, locking, messages for worker failures,
+and folders that other versions wrote."""
 
 from __future__ import annotations
 

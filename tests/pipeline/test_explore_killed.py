@@ -1,4 +1,5 @@
-"""A killed driver, a killed worker and a cluster of processes: the same states in the end."""
+"""Tests that an exploration on Spark gives the in-memory engine's result after its driver or a worker is killed, and on
+a cluster of separate processes."""
 
 from __future__ import annotations
 

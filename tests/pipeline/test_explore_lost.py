@@ -1,4 +1,5 @@
-"""States that do not arrive in the folder are noticed, also those that an earlier version has lost."""
+"""Tests that an exploration on Spark detects states missing from its output folder, including those that an earlier
+version lost, and recomputes the level or reports an error."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Questions in SQL: worked ones with known answers, and what is refused."""
+"""Tests of SQL queries on the tables of an exploration: queries with known results, agreement between Spark and the
+evaluation without Spark, and refusal of statements that are not read-only."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Queries without Spark have the answers that Spark gave in version 0.1; all others are left to Spark."""
+"""Tests of the SQL subset that runs on DuckDB, without starting Spark. The oracle is the stored results that Spark gave
+in version 0.1. Every query outside the subset must fall back to Spark."""
 
 from __future__ import annotations
 

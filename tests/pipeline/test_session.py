@@ -1,4 +1,5 @@
-"""The session: quiet, ended with its Java process, and refused in one line where it cannot be."""
+"""Tests of the Spark session: it prints nothing, stops its Java process, and gives a one-line error if it cannot
+start."""
 
 from __future__ import annotations
 

@@ -1,5 +1,7 @@
-"""The claims of Jang et al. are judged by their criteria: they hold where the figures are as the paper says, and fail
-where one of them is not."""
+"""Tests of the statistical criteria for the simulation claims of Jang et al., and of the tables and plots.
+
+Synthetic measurements that follow the paper must satisfy every claim; a changed measurement must refute its claim.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`precede study` from the outside: what it prints, and how it refuses."""
+"""Tests of the output and the error messages of the `precede study` commands, which run simulation studies."""
 
 from __future__ import annotations
 

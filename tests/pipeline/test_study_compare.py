@@ -1,4 +1,5 @@
-"""`precede study compare`: its figures on loads that can be worked out on paper, both engines, and the command."""
+"""Tests of `precede study compare`: measurements on workloads that can be computed by hand, agreement between the
+Python models and the compiled kernels, and the command's output."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Points on Spark: the same on one worker and on many, each whole or not there, and only the missing ones are run."""
+"""Tests of running the points of a study (one simulation each) on Spark. Results equal those of a sequential run, each
+point is written atomically, and a resumed study runs only the missing points."""
 
 from __future__ import annotations
 
@@ -36,7 +37,7 @@ KEYS = [point.key for point in POINTS]
 
 
 def rows(out: Path) -> list[dict[str, object]]:
-    """What was found, without what differs from run to run."""
+    """Return the stored rows without the timings, which differ from run to run."""
     return [
         {k: v for k, v in row.items() if k not in ("kernel_seconds", "drawing_seconds")}
         for row in read_points(out, KEYS)

@@ -1,4 +1,5 @@
-"""Every kernel is its Python model: the same deliveries, the same waits, on every copy the same information."""
+"""Cross-check of each compiled simulation kernel against its Python model: on the same workload, both must give the
+same deliveries, waits and control information."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""What a study has not measured is not 0, and what one run says is not certain."""
+"""Tests that a study reports an unmeasured value as missing, not as 0, and decides no claim from one seed or from only
+some of its points."""
 
 from __future__ import annotations
 
@@ -84,7 +85,7 @@ def test_a_claim_is_not_decided_on_a_part_of_its_points() -> None:
 
 
 def keep(out: Path, points: list[Point]) -> None:
-    """Let these points be finished, with figures of no meaning."""
+    """Mark these points as finished, with arbitrary measurements."""
     folder(out).mkdir(exist_ok=True)
     (some,) = read_points(STORED, [next(iter(folder(STORED).glob("*unicast*"))).stem])
     for point in points:

@@ -1,4 +1,5 @@
-"""Any model runs under a workload in Python, and delivers every message, in causal order where it claims so."""
+"""Tests of the Python simulator: each built-in model delivers every message of a random workload, in causal order if it
+claims so. The oracle counts violations directly from the definition."""
 
 from __future__ import annotations
 

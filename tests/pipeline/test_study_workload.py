@@ -1,4 +1,4 @@
-"""A workload is drawn once, from streams of each process; it is what it is said to be, and the same every time."""
+"""Tests of random workloads: the generated schedule has the requested distributions and depends only on the seed."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ LOAD = Workload(10, warmup=50, measured=400)
 
 
 def counts(schedule: Schedule) -> np.ndarray:
-    """The destinations of each message."""
+    """Return the number of destinations of each message."""
     return np.diff(schedule.first)
 
 

@@ -1,4 +1,4 @@
-"""Every test of programs works in its own folder, and leaves no process behind."""
+"""A fixture that runs each test of external programs in its own folder and checks that no child process is left."""
 
 import tempfile
 

@@ -1,4 +1,5 @@
-"""A program that hangs, ends, prints garbage or throws dice gets one line, and a file that shows it."""
+"""Tests of checking an external program that hangs, exits, prints invalid output or is nondeterministic. Each failure
+gives a one-line error and a file of inputs that reproduces it."""
 
 import json
 import shlex

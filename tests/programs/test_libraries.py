@@ -1,4 +1,5 @@
-"""What checker/programs/README.md says about three libraries. A sweep, which installs them with npm."""
+"""Checks of the documented results for three JavaScript libraries: Automerge, Collabs and causaltrack. They are marked
+`sweep` because they install the libraries with npm."""
 
 import shutil
 import subprocess

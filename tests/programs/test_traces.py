@@ -1,4 +1,5 @@
-"""A program's trace holds its answers, and no command runs the program unless the user names it."""
+"""Tests of traces and simulations of external programs. A trace records the program's replies, and no command runs the
+program unless the user names it."""
 
 import json
 import shlex

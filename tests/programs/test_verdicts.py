@@ -1,4 +1,5 @@
-"""Right programs hold, and wrong ones are caught with their shortest runs."""
+"""Tests of checking external programs: the correct example nodes hold, and each planted bug is found with a shortest
+counterexample."""
 
 import shutil
 import subprocess

@@ -1,4 +1,7 @@
-"""Z3 that gives no answer is never taken to say "no": whatever asks it says incomplete, open, or nothing at all."""
+"""Tests that Z3's `unknown` (timeout, memory limit, Ctrl-C) is never treated as `unsat`.
+
+Every caller must raise an error or report "incomplete" or "open". A pigeonhole formula keeps the solver busy.
+"""
 
 import json
 import os
@@ -33,7 +36,7 @@ SENT = Cut(3, 1, frozenset({((1, 1), Sending(frozenset({2, 3}), frozenset(), fro
 
 @pytest.fixture(params=SOLVERS)
 def busy(request):
-    """A solver or optimiser with a question that it does not answer soon."""
+    """A solver or optimiser loaded with a formula that takes minutes."""
     solver = SOLVERS[request.param]()
     solver.add(*pigeonhole())
     return solver
@@ -41,7 +44,7 @@ def busy(request):
 
 @pytest.fixture
 def press_ctrl_c():
-    """Ctrl-C, soon after the call; where the tests run in the background it is ignored unless we say so."""
+    """A function that sends SIGINT after 0.2 s. Installs the handler, since background jobs ignore the signal."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     timer = threading.Timer(0.2, os.kill, (os.getpid(), signal.SIGINT))
     yield lambda *_: None if timer.ident else timer.start()
@@ -105,7 +108,7 @@ def test_a_smallest_set_is_not_called_the_only_one_without_an_answer(monkeypatch
     assert minimal_facts.Holder(SENT, 1).optimum().is_unique
 
     def without_no(solver, deadline=None):
-        """Z3 that never gets so far as to say that there is no other set."""
+        """Time out wherever the optimiser would report that there is no other set."""
         if isinstance(solver, z3.Optimize) and not has_model(solver, deadline):
             raise Undecided("timeout")
         return has_model(solver, deadline)

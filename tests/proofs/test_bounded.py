@@ -1,4 +1,7 @@
-"""The formulas of the bounded checks have the runs of the models, and find what the exhaustive search finds."""
+"""Tests of bounded model checking (BMC) with Z3.
+
+The encodings must have exactly the runs of the Python models, and find the same violations as explicit-state search.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ def found(calls, bounds, algorithm, steps, names=None):
 
 
 def found_runs(calls, bounds, algorithm, steps):
-    """Every run of so many steps that the formulas have."""
+    """Yield every run of `steps` steps that satisfies the encoding."""
     runs = Unrolling(algorithm, Runs(bounds.processes, bounds.sends, bounds.dests, bounds.channel))
     history = History(runs)
     for _ in range(steps):
@@ -47,7 +50,7 @@ def found_runs(calls, bounds, algorithm, steps):
 
 
 def computation(run, schedule):
-    """What the order of independent steps does not change: the steps of each process, and what they exchange."""
+    """Return the events of each process: a run up to the order of independent steps."""
     known = {}
     for event, message in schedule:
         what = (message, event.dests) if isinstance(event, SendEvent) else (message, getattr(event, "place", 0))
@@ -56,7 +59,7 @@ def computation(run, schedule):
 
 
 def model_runs(calls, bounds, steps):
-    """The computations of all runs of so many steps that the model has."""
+    """Return the computations of all runs of the Python model with `steps` steps."""
     computations = set()
 
     def explore_from(schedule):

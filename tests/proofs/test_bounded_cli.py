@@ -1,4 +1,4 @@
-"""`precede bounded`: verdicts as exit codes, one line for what cannot be asked, and traces that replay."""
+"""Tests of `precede bounded` (bounded model checking): exit codes, one-line errors, and replayable traces."""
 
 import json
 

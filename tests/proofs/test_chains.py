@@ -1,4 +1,9 @@
-"""KS, Theorem 8, Corollary 2, Lemma 8: the runs of the proofs are carried out, and the proofs depend on their parts."""
+"""Tests of the proofs about message chains in the KS paper: Theorem 8, Corollary 2 and Lemma 8.
+
+In the runs of Theorem 8 each process sends a first message, process x collects them, and x sends y a message called the
+link. The tests execute these runs with the Python model, check that the proofs fail without their hypotheses, and check
+that the transition system of Lemma 8 conforms to its model.
+"""
 
 from __future__ import annotations
 
@@ -33,25 +38,24 @@ X, Y = 1, 2
 
 
 def everyone(n):
-    """All send to all others: the facts of the most pairs."""
+    """Return first messages from each process to all others, which gives the most (sender, destination) pairs."""
     return {p: set(range(1, n + 1)) - {p} for p in range(1, n + 1)}
 
 
 def ends_of_three(n):
-    """All pairs of which a chain of three may tell: nothing goes to y."""
+    """Return first messages for all pairs that a chain of three messages can involve: none goes to y."""
     others = set(range(3, n + 1))
     return {p: {X} | others - {p} for p in others}
 
 
 def text_of(n, firsts):
-    """The scenario."""
     lines = [f"f{p}: {p} -> {', '.join(map(str, sorted(to)))}" for p, to in firsts.items()]
     collected = ", ".join(f"f{p}" for p in firsts if p != X)
     return "\n".join((f"processes {n}", *lines, f"link: {X} -> {Y} after {collected}"))
 
 
 def carried_out(n, firsts, self_addressed="forbidden"):
-    """The run of the script up to the link, and the packet of the link."""
+    """Run the scenario up to the send of the link; return the run and the link's packet."""
     scenario = parse_scenario(text_of(n, firsts), "chains")
     bounds = scripted_bounds(scenario, Bounds(self_addressed=self_addressed))
     run = Run(calls_of("ks", bounds), bounds, scenario)
@@ -65,7 +69,7 @@ def carried_out(n, firsts, self_addressed="forbidden"):
 
 
 def pairs(facts):
-    """Sender and destination of each."""
+    """Return the sorted (sender, destination) pairs of the facts."""
     return sorted((sender, d) for (sender, _), d in facts)
 
 
@@ -103,8 +107,8 @@ def test_any_subset_of_the_facts_of_five_processes_may_be_on_the_link():
 
 
 def ended(n, firsts, m, d, missing=()):
-    """The end of the chain of three from m to d: whether d, which has delivered the first messages to it but m's, takes
-    the last one before that of m. `missing` are facts left out of the link."""
+    """Extend the run to a chain of three from m to d. Return whether d, which has delivered all first messages except
+    m's, accepts the chain's last message. The facts in `missing` are removed from the link."""
     run, packet = carried_out(n, firsts)
     O_M = frozenset((mt, frozenset(e for e in D if (mt[0], e) not in missing)) for mt, D in packet.control)
     at_y = KS().receive(run.states[Y], packet._replace(control=O_M))[0].state
@@ -134,9 +138,9 @@ def test_every_run_of_the_script_keeps_causal_order(n, firsts, tmp_path, capsys)
 
 @pytest.mark.parametrize("n", [4, 5])
 def test_of_these_runs_a_number_for_each_destination_would_tell_enough(n):
-    """What Theorem 8 does not exclude. The link tells how many first messages go to each d, and y passes it on; d takes
-    the last message when it has delivered so many first messages. It is right in all runs, and there are fewer
-    different links than sets of facts."""
+    """Theorem 8 does not exclude this. The link counts the first messages to each d, and y passes the count on; d
+    accepts the last message once it has delivered that many. This is correct in all these runs, with fewer distinct
+    links than there are sets of facts."""
     others = range(3, n + 1)
     ends = [(p, d) for p in others for d in others if p != d]
     links = set()
@@ -220,7 +224,7 @@ def test_the_bound_needs_what_it_says(name, place):
 
 @dataclass(frozen=True, eq=False)
 class Number:
-    """A number on a copy, of a message of the sender of the copy."""
+    """A number on a copy. It equals every message id (sender, number) with that number."""
 
     number: int
 
@@ -232,7 +236,7 @@ class Number:
 
 
 def known(past, p):
-    """(m): p has sent it, or delivered it or a later message of its sender, in a past of p."""
+    """Return a test of whether p has sent m, or has delivered m or a later message of m's sender."""
     reached = {}
     for (sender, number), d in past.delivered:
         if d == p:

@@ -1,6 +1,6 @@
-"""The claims of the papers: what is proved, what is false as printed, and what each proof depends on.
+"""Runs the manual Z3 proofs of the papers' claims: each is proved, or refuted as printed. Also tests the proof driver.
 
-One seed by default; all three: `pytest -m sweep tests/proofs/test_claims.py`.
+One solver seed by default; all three: `pytest -m sweep tests/proofs/test_claims.py`.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ GK-5b C-GK-T1-unordered C-GK-T1-counts
 C-GK-L3 C-GK-L4 SA-3a C-B-1-RST-1b C-B-1-RST-1c C-B-1-RST-2b C-B-1-SES-1b C-B-1-BSS-5b C-B-1-BSS-5c C-B-1-BSS-3c PRS-5
 C-KS-SC-KS-26a C-KS-SC-MF-1b C-KS-SC-KS-29 KS-8a
 """
-"""What is false as printed, or as one may read it."""
+"""The claims that are false as printed, or under a plausible reading."""
 SLOW = """
 C-KS-FP C-KS-S4 C-KS-V1 C-KS-T8 KS-22 KS-23three KS-2a KS-6c C-KS-V2 C-J-R2 C-J-I4 C-GK-P1 C-GK-T1 C-GK-T1-unordered
 C-GK-T1-counts C-GK-L2 C-GK-L3 C-GK-RST C-SA-L2 C-B-1-RST-2b C-B-1-SES C-B-1-BSS-3c C-B-1-PRS C-B-1-KimKim
@@ -39,9 +39,9 @@ C-SA-L3 C-SA-COL C-B-1-RST-1b C-B-1-RST-1c C-B-1-SES-1b C-B-1-BSS-5b C-B-1-BSS-5
 C-KK-1 C-B-1-PSYNC C-B-5 C-KS-SC-BROADCAST C-KS-SC-KS-26a C-KS-SC-SYNC C-KS-SC-SYNC-B C-KS-SC-ACKS C-KS-SC-MF-1b
 C-KS-SC-KS-29 C-KS-SC-SEQUENCE KS-8a H-COVER H-EXACT
 """
-"""What Z3 decides in more than half a second, but for main theorems."""
+"""The claims that take Z3 more than half a second, except for main theorems."""
 PROVED_BY_DEFAULT = {"any protocol", "KS", "Jang", "RST", "BSS"}
-"""The inductions that claims may rest on to be decided by default."""
+"""A claim is tested by default only if it rests on no other inductions than these."""
 
 
 def claim_of(id):
@@ -103,7 +103,7 @@ def test_a_condition_that_does_not_hold_is_refuted_or_open_and_never_proved():
 
 
 def refuted_by(*goals):
-    """A claim that is refuted if each of these goals is false."""
+    """Return a claim whose refutation requires all these goals to be false."""
     given = tuple(formula for _, formula in MESSAGES)
     conditions = tuple(Condition(f"goal {number}", given, goal) for number, goal in enumerate(goals, 1))
     return Claim("none", "nowhere", "nothing", refutation=Refutation(lambda: conditions))

@@ -1,6 +1,6 @@
-"""Every axiom of the theory behind `precede prove MODEL` is true of causally ordered runs.
+"""Tests that the counter axioms behind `precede prove MODEL` are true in random causally ordered runs.
 
-The counters are computed here from the checker's own pasts, by their definitions. No algorithm takes part.
+The oracle computes the counters by their definitions from the checker's causal pasts. No algorithm takes part.
 """
 
 from itertools import product
@@ -37,7 +37,7 @@ def counters(past, owner, everyone):
 
 
 def random_run(bounds, chance, ticks=False):
-    """Each send and each copy in transit as (step, process, its past, the message), and all messages."""
+    """Return the sends and copies in transit as (step, process, past, message), all messages, and the top number."""
     pasts, transit, sent, situations = dict.fromkeys(range(1, bounds.processes + 1), Past()), [], [], {}
 
     def send(p, sets=None):

@@ -1,8 +1,8 @@
-"""Z3 derives the theory of counters (`induction/clocks.py`) from causal pasts as sets, for any number of processes.
+"""Derives the prover's counter axioms with Z3 from causal pasts as sets, for any number of processes.
 
-A past is a set of sends and a set of deliveries, and the steps are those of `checker/history.py`. First an induction
-over causally ordered runs shows that vectors of counts describe these sets. Then each axiom, and each rule by which a
-step changes the counters, follows from the definitions of the counters.
+A causal past is a set of sends and a set of deliveries, updated as in the checker. First an induction over causally
+ordered runs shows that vectors of counts describe these sets. Then each axiom, and each rule by which a step changes
+the counters, follows from the definitions of the counters.
 """
 
 import pytest
@@ -57,7 +57,7 @@ SETS = {
     SEND_BEFORE: lambda q, u, k, t: within(t, CLOCK(q, u, k)),
     DELIVERY_BEFORE: lambda q, u, k, t, d: and_(DEST(k, t, d), le(t, seen(lambda x: CLOCK(q, u, x), q, k, d))),
 }
-"""With VECTORS, the invariant of the induction: each set is what the counts say."""
+"""Each set in terms of the counts. With `VECTORS` this is the inductive invariant."""
 
 
 def defined(functions):
@@ -160,7 +160,7 @@ def definitions(cut, owner):
 
 
 def underived(step, load, goals):
-    """Which goals do not follow; each gets only the definitions of the counters that it mentions."""
+    """Return the indices of the goals that do not follow from the definitions of the counters they mention."""
     pasts = [*definitions(OF_STATE, ME), *(definitions(OF_COPY, SENDER) if step == "receive" else ())]
     newest = forall([d], implies(le(ONE, NUMBER), recursion(SENDER if step == "receive" else ME, NUMBER, d)))
     failed = []
@@ -181,7 +181,7 @@ def underived(step, load, goals):
 @pytest.mark.parametrize("step", ["send", "receive", "internal"])
 @pytest.mark.parametrize("load", LOADS)
 def test_every_other_axiom_follows_from_the_definitions(step, load):
-    """Only those that give the processes the numbers 1 to n are left out."""
+    """Only the axioms that number the processes from 1 to n are left out."""
     done = [*clocks.COUNTING, *(clocks.axioms(step, "multicast") if load != "multicast" else ())]
     goals = [axiom for axiom in clocks.axioms(step, load) if axiom not in done and f.RANK not in axiom.symbols]
     assert goals and underived(step, load, goals) == []

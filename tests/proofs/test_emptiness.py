@@ -1,9 +1,8 @@
-"""No condition is proved for the sole reason that its hypotheses contradict each other.
+"""Tests that no verification condition of the manual proofs is vacuous, that is, has contradictory hypotheses.
 
-Such a condition would be proved whatever its goal says. Z3 is asked for a contradiction with a limit on its own steps,
-so that the answer does not depend on the machine. That it finds none is no proof that there is none: the witnesses of
-the claims are for that. By default the conditions of each claim itself are looked at. Those of the inductions too, and
-for longer: `pytest -m sweep tests/proofs/test_emptiness.py`.
+Z3 looks for a contradiction under a resource limit, so the result does not depend on the machine. Finding none does not
+prove consistency; the theorems' non-vacuity checks do that. By default only each claim's own conditions are tested;
+`pytest -m sweep` adds those of the inductions, with a higher limit.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ from precede.proofs.steps import ALL_STEPS
 SHORT, LONG = 50_000, 300_000
 """Steps of Z3; the contradictions that were found took 15,000 at most."""
 BY_CONTRADICTION: dict[str, str] = {}
-"""Conditions that are meant to be so, with the reason. One whose goal is False says just that, and is not listed."""
+"""Intentionally contradictory conditions, with the reason. Those with the goal False need no entry."""
 
 
 def is_contradictory(hypotheses: Iterable[z3.BoolRef], steps: int) -> bool:
@@ -33,7 +32,7 @@ def is_contradictory(hypotheses: Iterable[z3.BoolRef], steps: int) -> bool:
 
 
 def empty(conditions: Iterable[Condition], steps: int) -> list[str]:
-    """The names of the conditions with contradictory hypotheses; equal hypotheses are looked at once."""
+    """Return the names of the conditions with contradictory hypotheses, checking equal hypotheses once."""
     by_hypotheses: dict[frozenset[int], list[Condition]] = {}
     for condition in conditions:
         if not z3.is_false(condition.goal) and condition.name not in BY_CONTRADICTION:

@@ -1,4 +1,7 @@
-"""The interpreter gives Python's answer on any values, reachable or not, or else refuses the code."""
+"""Tests of the symbolic executor against CPython: its formulas give Python's result on random inputs, or it refuses.
+
+Code that may raise yields obligations, formulas that a proof must show. Results are compared where these hold.
+"""
 
 import runpy
 import textwrap
@@ -37,7 +40,7 @@ def lifted(tmp_path, body):
 
 
 def agreements(code, shape, cells, obligations, tries=40, numbers=range(-1, 4)):
-    """On how many random arguments the obligations hold; there the formulas must give Python's answer."""
+    """Count the random inputs that satisfy the obligations, asserting that the formulas match Python on each."""
     chance, count = Random(0), 0
     for _ in range(tries):
         n = chance.randint(2, 4)

@@ -1,4 +1,7 @@
-"""The long concrete runs before "proved", tested without Z3."""
+"""Tests of the long concrete runs that `prove` makes before it reports "proved", as a guard against a false proof.
+
+Models with bugs that need many processes or messages must be caught, and correct models must pass.
+"""
 
 import inspect
 import sys
@@ -35,7 +38,7 @@ BITS = 11
 
 
 def runs_of(model, effort=100, **options):
-    """The effort is so high that the speed of the machine does not matter."""
+    """Make the long runs of a model. The default effort is so high that machine speed does not matter."""
     question = ask(model, **options)
     return run_long(question.calls, question.properties, effort)
 

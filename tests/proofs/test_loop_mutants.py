@@ -1,4 +1,4 @@
-"""Changed models with loops: Z3, given the invariant of the original, proves none that a run refutes."""
+"""Mutation test of the prover on models with loops: the original's invariant proves no mutant that a run refutes."""
 
 import inspect
 from collections import Counter, defaultdict
@@ -32,7 +32,7 @@ RARE_BUGS = {
     "Chained": [("Delivery", "    early -= {due[0]}", "    if packet.to == 50: break\n            early -= {due[0]}")],
     "Window": [("CausalOrder", "waits = True", "waits |= letter.to < 50")],
 }
-"""Changes that break a property only with 50 processes, or with hundreds of messages."""
+"""Mutations that break a property only with 50 processes, or with hundreds of messages."""
 
 
 @pytest.mark.sweep

@@ -1,4 +1,8 @@
-"""Theorem 2 of Kshemkalyani and Singhal, fact by fact (KS-33): without a required fact some continuation goes wrong."""
+"""Tests of `precede minimal`, which checks Theorem 2 of Kshemkalyani and Singhal (KS) fact by fact (reading KS-33).
+
+A fact says that a message must still reach a destination. A fact is needed if dropping it from a state or a copy lets
+some continuation of the run violate causal order. The continuations are replayed on the Python model.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +40,7 @@ def found(model="ks", *readings):
 
 @cache
 def holders():
-    """Every past of a state or copy of KS up to names, with two messages."""
+    """Return the causal pasts of all states and copies of KS with two sends, up to renaming of processes."""
     from precede.checker.engine import explore
 
     recorder = Recorder(calls())
@@ -149,8 +153,8 @@ def test_a_sample_is_incomplete_and_the_same_for_one_seed():
 
 
 def learns_it_otherwise(cut, fact):
-    """Whether the destination of the copy has the fact from elsewhere whenever it may take the copy: it has it now, or
-    must deliver a message first that brings it."""
+    """Whether the copy's destination always knows the fact by the time it may deliver the copy: it knows it already, or
+    must first deliver a message that carries it."""
     if cut.copy is None:
         return False
     message, to = cut.copy
@@ -199,7 +203,7 @@ def test_the_observer_keeps_just_what_is_required():
 
 
 def realised(cut):
-    """KS after the run that a cut is."""
+    """Return a run of KS that consists of the events of `cut`."""
     run = Run(calls(bounds=Bounds(3, 4)), Bounds(3, 4))
     todo = [*sorted(cut.sent), *sorted(cut.delivered)]
     while todo:
@@ -239,7 +243,7 @@ def drop(run, cut, fact):
 
 
 def follow(run, moves):
-    """The names of what the last step violates."""
+    """Apply the moves; return the properties that the last one violates."""
     wrong = frozenset()
     for move in moves:
         assert not wrong

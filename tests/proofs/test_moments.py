@@ -1,4 +1,5 @@
-"""The axioms of `induction/moments.py`, and what a proof takes each step to do, are true of real runs."""
+"""Tests that the axioms and step effects of the prover's ghost-counter theory are true in random runs of real
+models."""
 
 from itertools import product
 
@@ -25,7 +26,7 @@ CASES = [
 
 
 def steps(model, runs):
-    """Each step of some runs, with the runs before and after it and at its end."""
+    """Yield steps of random runs, each with the run before it, after it, and at its end."""
     question = ask(model, sends=5)
     conditions = MomentConditions(lift_prompt(question.calls.model, question.bounds.dests), question.bounds)
     conditions.load = "multicast"  # the axiom of broadcasts speaks of messages that a finite run does not have
@@ -36,7 +37,7 @@ def steps(model, runs):
 
 
 def world_at(counted, end, p, transit=None):
-    """The world of a process, in which the functions that never change have their values at the `end` of the run."""
+    """Return the finite interpretation at a process. Immutable functions get their values from the run's `end`."""
     world = counted.sample(p, transit)
     world.tables |= {s: table for s, table in end.counters.items() if s not in NOW} | {DEST: end.history[DEST]}
     behind, everyone = world.tables[moments.BEHIND], world.domains[f.PROCESS]

@@ -1,9 +1,7 @@
-"""Every proof depends on the transitions of its algorithm: with a step left out, or written wrongly, some condition is
-not proved.
+"""Mutation tests of the manual proofs: omitting or miswriting a step of the algorithm must break some condition.
 
-By default some steps are left out of each claim, one at a time (`QUICK`), and the first two slips of each system are
-made; of RST and BSS all. The other steps and slips, every claim without each of its steps, and all changes of one
-place: `pytest -m sweep tests/proofs/test_mutations.py`.
+By default only the omissions in `QUICK_OMISSIONS` run. The other omissions, the listed mutations and all generated
+mutants run with `pytest -m sweep tests/proofs/test_mutations.py`.
 """
 
 from __future__ import annotations
@@ -21,7 +19,7 @@ from slow_cases import quick
 MUTATED = [
     (claim.id, label) for file in FILES for claim in [c for c in file.CLAIMS if c.steps][:1] for label in claim.steps
 ]
-"""The first claim of each file that names the steps it needs, with each of them."""
+"""Pairs (claim, step), for the first claim of each file that names the steps it needs."""
 QUICK = {
     "C-KS-T4": "SND(4)",
     "C-KS-L8": "s1, d3",
@@ -41,7 +39,7 @@ QUICK = {
     "H-COVER": "copies",
     "H-EXACT": "1, 2, 4, front",
 }
-"""Of these claims the steps that are left out by default: without them a condition fails quickly."""
+"""The steps that are omitted by default, by claim: without them a condition fails quickly."""
 SLIPS = [(system, number) for system, slips in BROKEN.items() for number in range(len(slips))]
 
 

@@ -1,4 +1,4 @@
-"""The transitions of `induction/network.py` describe every step of real runs, with all that a proof assumes of them."""
+"""Tests that the transitions and axioms of the prover's network theory describe every step of random real runs."""
 
 from itertools import product
 
@@ -28,7 +28,7 @@ class Chatty(provable_protocols.Numbers):
 
 
 def describes(conditions, step, world, after):
-    """Whether the transition can be taken in the world, and gives the functions `after`."""
+    """Whether the transition is enabled in the interpretation `world` and yields the tables `after`."""
     given = [*network.called(conditions.protocol, step.handler), *conditions.taken(step), *(x for _, x in step.carried)]
     changes = {symbol: conditions.final(term) for symbol, term in conditions.steps[step].items()}
     changed = [s for s in {*changes, *after} if s not in conditions.originals and ".entry" not in s.name]

@@ -1,4 +1,7 @@
-"""A proof may read a rebuilt value from the copy only where the receiver is certain to rebuild that value."""
+"""Tests of proofs for models that send only changed entries (delta encoding).
+
+A proof may treat the rebuilt value as part of the copy only if the receiver is certain to rebuild that value.
+"""
 
 import pytest
 

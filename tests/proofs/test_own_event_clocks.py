@@ -1,4 +1,4 @@
-"""Clocks that tick at deliveries too."""
+"""Tests of `prove` for models whose clocks tick at deliveries as well as at sends."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The verdict does not depend on how an algorithm is written. Each form gets the whole search, without an invariant."""
+"""Tests that `prove` proves each algorithm in every coding style of the `provable_*` modules, without hints."""
 
 import pytest
 

@@ -1,4 +1,7 @@
-"""`prove` for models whose loops deliver or transmit several messages in one step."""
+"""Tests of `prove` for models whose loops deliver or transmit several messages in one step.
+
+The prover treats such a step as a first move followed by loop iterations. This must match Python, or be refused.
+"""
 
 import inspect
 
@@ -32,7 +35,7 @@ class Draining(provable_protocols.Inbox):
 
 
 def changed(folder, name, old, new):
-    """The model of this name, with one piece of its text replaced."""
+    """Write the model `name` with `old` replaced by `new`; return its path and class."""
     own = inspect.getsource(getattr(loops, name))
     assert own.count(old) == 1
     (folder / "changed.py").write_text(inspect.getsource(loops).replace(own, own.replace(old, new)))

@@ -1,4 +1,4 @@
-"""`precede prove MODEL`: four answers that are never confused."""
+"""Tests of `precede prove MODEL` and its four verdicts: proved, violated, open, and outside the supported subset."""
 
 import json
 from pathlib import Path

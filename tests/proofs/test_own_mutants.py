@@ -1,7 +1,7 @@
-"""Changed models: the induction proves none that `check` refutes, and every one that is only written differently.
+"""Mutation tests of the prover: it proves no mutant that `check` refutes, and every equivalent rewriting of a model.
 
 The command explores a model before it tries a proof, which would hide a false proof. So here Z3 gets each mutant
-directly, with the invariant of the unchanged model.
+directly, with the invariant of the original model.
 """
 
 import ast
@@ -42,7 +42,7 @@ def source_of(name):
 
 
 def slips(node):
-    """Wrong texts for a node: a statement dropped, a test weakened or strengthened, an index or operator changed."""
+    """Return wrong replacements for a node: a dropped statement, or a changed test, index or operator."""
     match node:
         case ast.Assign() | ast.AugAssign() | ast.Expr(ast.Yield()) | ast.Return(ast.Constant(None)):
             return ["pass"]
@@ -72,7 +72,7 @@ def mutants(source):
 
 
 def with_ending_loops(source):
-    """`check` would not return from a mutant whose loop never ends."""
+    """Limit `while` loops to nine iterations, since `check` would hang on a mutant that loops for ever."""
     return re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", source)
 
 
@@ -85,7 +85,7 @@ def is_proved(question, facts):
     conditions = Conditions(lift(question.calls.model), question.bounds)
     goals = [goal for name in JUDGED for goal in conditions.goals[name]]
     prover = search.Search(conditions, [], facts, lambda text: None)
-    prover._fewer = lambda condition, used: used  # every fact is proved here anyway
+    prover._fewer = lambda condition, used: used  # every conjunct is proved here anyway
     return not prover.argue(goals, facts).failed
 
 
@@ -123,7 +123,7 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
     ("centralised", {}), ("ks-sequence", {}), ("ks-lookahead", {}), ("ks-differences", {}), ("differential-clocks", {}),
 ])  # fmt: skip
 def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp_path):
-    """Z3 gets each condition with the facts that the original's proof used there."""
+    """Z3 gets each condition with the invariant conjuncts that the original's proof used for it."""
     judged = {"property": ["CausalOrder", "Delivery"]} if name.startswith(("ks", "differential")) else {}
     found = prove(name, sends=2, seeds=1, **options, **judged).result
     assert found.verdict == "proved"

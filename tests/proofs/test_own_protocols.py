@@ -1,4 +1,4 @@
-"""`prove` for models with signals, buffers and queues; and `prove` as a function of Python."""
+"""Tests of the Python function `prove` on models with signals (control messages), buffers and queues."""
 
 import pytest
 

@@ -1,4 +1,7 @@
-"""Changed models with extra messages or a token: Z3 proves none that `check` refutes. See test_own_mutants.py."""
+"""Mutation test of the prover on models with extra control messages or a token.
+
+With the invariant of the original model, Z3 must prove no mutant that `check` refutes.
+"""
 
 from collections import Counter
 

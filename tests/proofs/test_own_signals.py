@@ -1,4 +1,4 @@
-"""`prove` for models whose signals carry information: extra messages and tokens."""
+"""Tests of `prove` for models whose signals (control messages) carry ordering constraints or a token."""
 
 import pytest
 

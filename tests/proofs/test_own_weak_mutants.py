@@ -1,4 +1,8 @@
-"""As test_own_mutants.py, for weaker orders: Z3 gets each changed model with the plan and the facts of the original."""
+"""Mutation tests of the prover for orders weaker than causal order.
+
+With the original's proof plan and invariant, Z3 must prove no mutant that `check` refutes. Equivalent rewritings of a
+model must still be proved.
+"""
 
 import ast
 from collections import Counter
@@ -38,7 +42,7 @@ def is_proved(model, name, properties):
     (plan, facts), question = proof_of(name), ask(model)
     conditions = WeakConditions(lift(question.calls.model), question.bounds, plan, properties)
     prover = search.Search(conditions, [], facts, lambda text: None)
-    prover._fewer = lambda condition, used: used  # every fact is proved here anyway
+    prover._fewer = lambda condition, used: used  # every conjunct is proved here anyway
     return not prover.argue([goal for each in properties for goal in conditions.goals[each]], facts).failed
 
 

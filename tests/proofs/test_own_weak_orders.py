@@ -1,4 +1,7 @@
-"""`precede prove MODEL` under semantic order, and for the order over chains of two messages."""
+"""Tests of `prove` for orders weaker than causal order: semantic order, chains of two messages, and FIFO order.
+
+Under semantic order, a message waits only for the messages on which its send is declared to depend.
+"""
 
 import pytest
 
@@ -71,7 +74,7 @@ def test_these_readings_are_proved(words):
     "chains-two KS-23ownb",
 ])  # fmt: skip
 def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch):
-    """The second attempt is not told of the violation, and guesses from the runs before it."""
+    """The second attempt ignores the violation and takes its candidates from the runs before it."""
     question = question_of(words)
     found = theorem.prove_model(question, seeds=1)
     assert found.verdict == "violated" and found.trace

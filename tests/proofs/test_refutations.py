@@ -1,4 +1,4 @@
-"""Every refuted claim has its run: a committed trace that the Python model takes again, and that is still wrong."""
+"""Tests of the committed counterexamples to refuted claims: each replays on the Python model and is a shortest one."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from slow_cases import quick
 
 REFUTED = {claim.id: claim for claim in CLAIMS if claim.refutation and claim.refutation.check}
 EXPLORED = "C-KS-V2 KS-23senda KS-23ownb KS-23three GK-5b SA-3a C-KS-SC-KS-26a C-KS-SC-MF-1b"
-"""Those of which Z3's model is not the run: it is of a state, or its run has steps that are no events."""
+"""Claims whose trace is not Z3's model, because that is a single state or has steps that are not events."""
 SLOW = (
     "C-KS-V2", "KS-8a", "C-KS-S4", "KS-2a", "KS-6c", "KS-23three", "C-KS-SC-KS-26a", "C-J-I4", "C-GK-T1-counts",
     "C-GK-T1-unordered", "C-B-1-RST-2b", "C-J-B1", "C-B-1-BSS-3c", "PRS-5",
     "KS-23senda", "C-KS-IMPL-literal", "C-GK-L4", "C-B-1-RST-1b", "C-B-1-RST-1c", "C-B-1-SES-1b", "C-KS-SC-MF-1b",
 )  # fmt: skip
-"""Those that the command writes in the sweep only: searching their runs takes seconds."""
+"""Claims whose counterexample takes seconds to find."""
 
 
 @cache
@@ -34,7 +34,7 @@ def of(id):
 
 
 def run_alone(trace):
-    """The text of a trace without what wrote it, and of which version of the model."""
+    """Return the text of a trace without the tool's name and the model's digest."""
     return as_text(replace(trace, tool="", digest=None))
 
 

@@ -1,4 +1,4 @@
-"""`precede prove --smt2`: a second solver, cvc5, confirms the exported verification conditions."""
+"""Tests of `precede prove --smt2`: a second solver, cvc5, confirms the exported verification conditions."""
 
 import json
 

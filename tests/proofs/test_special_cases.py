@@ -1,5 +1,8 @@
-"""The special cases of KS, Section 7.1, C-KS-V4 and Psync: they cost in the Python models what is stated, and what is
-proved depends on the steps of each case. That it is proved is asked in test_claims.py."""
+"""Tests of the manual proofs for Psync and for the special cases of KS (Section 7.1, and claim C-KS-V4).
+
+Each proof must depend on every step that it names, and packets of the Python models must have the stated sizes. The
+proofs themselves run in test_claims.py.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ FILES = (
 )  # fmt: skip
 
 LATER = [(claim, label) for file in FILES for claim in file.CLAIMS[1:] for label in claim.steps]
-"""Those after the first of each file, with each of the steps they name; of the first, test_mutations.py asks."""
+"""Pairs (claim, step) for all but the first claim of each file, which test_mutations.py covers."""
 
 
 @pytest.mark.sweep(
@@ -62,7 +65,7 @@ COSTS = {
     "centralised": (Bounds(processes=4, sends=5, channel="fifo"), {0}),
     "psync": (Bounds(processes=3, sends=6, dests="broadcast"), {0, 1, 2, 3}),
 }
-"""The control units of copies that random runs have, all of them: of Psync at most one for each participant."""
+"""Bounds, and all sizes of control information seen in random runs. Psync has at most one unit per process."""
 
 
 @pytest.mark.sweep(

@@ -64,7 +64,7 @@ CASES = {
 
 
 def conditions_of(question, way):
-    """Return the conditions of a model in the theory, and under the plan, with which `way` proved the original."""
+    """Return a model's conditions in the theory, and under the plan, with which `way` proved the original."""
     model, bounds = question.calls.model, question.bounds
     match way:
         case ByWeakPasts():

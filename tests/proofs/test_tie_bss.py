@@ -1,5 +1,8 @@
-"""The symbolic BSS does what the Python BSS does: the same waits, vectors, copies and pasts on every step of random
-runs and of all small ones."""
+"""Conformance test: the Z3 transition system in the manual proof of BSS matches the Python model.
+
+Guards, vector clocks, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting
+a pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
-"""The symbolic BSS in overlapping groups does what the Python one does: the same waits, vectors, copies and pasts on
-every step of random runs and of all small ones."""
+"""Conformance test: the Z3 transition system in the manual proof of BSS for groups matches the Python model.
+
+Guards, vector clocks, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting
+a pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from step_comparison import SMALL, Tie, all_moves, first_difference, start, walk
 
 
 def given(history):
-    """Groups, and the places of messages in them."""
+    """Return the relations for groups and for the indices of messages within them."""
     sent, sends = history.sent, history.sends
 
     def group(m):

@@ -1,5 +1,4 @@
-"""What pasts and ghosts are after a step is compared: an action that leaves one of them as it was makes a
-difference."""
+"""Tests that the conformance tests detect a missing update of any ghost variable (proof-only state) or causal past."""
 
 from __future__ import annotations
 
@@ -22,7 +21,7 @@ TIES = {tie.model: tie for tie in (KS, KS_HARDWARE, JANG, RST, PRS, SES, BSS, BS
 BOUNDS = {"gk": Bounds(processes=3, sends=5, channel="fifo")} | dict.fromkeys(
     ("bss", "kimkim"), Bounds(processes=3, sends=5, dests="broadcast")
 )
-"""Of those that have bounds of their own."""
+"""The bounds of the models that need special ones."""
 
 
 @pytest.mark.parametrize(

@@ -1,5 +1,9 @@
-"""The symbolic GK, Figure 3, does what the Python GK does: the same waits, matrices, copies and semantic pasts on every
-step of random runs and of all small ones. Messages are named by the events of their sends."""
+"""Conformance test: the Z3 transition system in the manual proof of GK (Figure 3) matches the Python model. Messages
+are identified by their send events.
+
+Guards, matrices, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting a
+pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +55,7 @@ TIE = Tie(
 )  # fmt: skip
 BOUNDS = Bounds(processes=3, sends=5, channel="fifo"), Bounds(processes=4, sends=4, channel="fifo")
 LONG = Bounds(processes=3, sends=9, channel="fifo")
-"""R1 makes a message wait that no older one of its channel holds back only in runs longer than the others here."""
+"""Only in runs this long does step R1 delay a message that no older one on its channel holds back."""
 SMALL = {
     Bounds(processes=3, sends=2, channel="fifo"): (171, 360),
     Bounds(processes=2, sends=3, channel="fifo"): (90, 140),

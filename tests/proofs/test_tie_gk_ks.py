@@ -1,4 +1,8 @@
-"""The formulas of semantic order on the logs of KS take the same steps as the Python model."""
+"""Conformance test: the Z3 transition system for semantic order on KS logs matches the Python model `gk-ks`.
+
+Guards, logs, packets and causal pasts must agree on every step of random runs. Omitting a pseudo-code step from the Z3
+system must be detected.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ def relations(name, field):
 
 
 def moves(sent):
-    """Definition 5.2, from the dependencies that the checker has recorded."""
+    """Whether the send advances MCV by Definition 5.2, given the dependencies that the checker recorded."""
     MCV = 0
     for number, event in enumerate(sent.past.events, 1):
         MCV = number if event.depends_on > MCV else MCV

@@ -1,5 +1,8 @@
-"""The symbolic Jang does what the Python Jang does: the same waits, tuples, copies and pasts on every step of random
-runs and of all small ones."""
+"""Conformance test: the Z3 transition system in the manual proof of Jang's algorithm matches the Python model.
+
+Guards, control tuples, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting
+a pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ def has(CI, m):
 
 
 def D(CI, m, d):
-    """Of the tuple of m, if there is one; there are never two."""
+    """Whether the tuple of m, if any, lists d. There are never two tuples of one message."""
     found = [D for k, t, D in CI if (k, t) == m]
     assert len(found) <= 1
     return any(d in D for D in found)
@@ -41,9 +44,9 @@ TIE = Tie(
 
 
 LONG = Bounds(processes=3, sends=9)
-"""R5 and R6 CI_m find something only in runs longer than the others here."""
+"""Steps R5 and R6 change CI_m only in runs this long."""
 SILENT = ("R8",)
-"""R8 never removes anything: no two tuples of one sender name the same destination (proofs/jang_theorems.py, J-I5)."""
+"""R8 never removes anything: no two tuples of one sender name the same destination (claim J-I5)."""
 
 
 @pytest.mark.parametrize(

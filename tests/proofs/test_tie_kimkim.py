@@ -1,5 +1,8 @@
-"""The symbolic Kim-Kim does what the Python Kim-Kim does: the same waits, counters, predecessors, copies and pasts on
-every step of random runs and of all small ones."""
+"""Conformance test: the Z3 transition system in the manual proof of Kim-Kim matches the Python model.
+
+Guards, counters, direct predecessors, packets and causal pasts must agree on every step of random runs and of all small
+runs. Omitting a pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from step_comparison import Tie, all_moves, first_difference, start, walks
 
 
 def top(history, past, m):
-    """A last message of the past that is m or follows it."""
+    """Return a maximal message of the causal past that is m or follows it."""
     return min((n for n in leaves(past) if n == m or m in known(history.sends[n].past)), default=NONE)
 
 
@@ -26,7 +29,7 @@ def given(history):
 
 
 def is_top(after, found, p, m):
-    """Whether it is a last message of the past of p that is m or follows it."""
+    """Whether `found` is a maximal message of p's causal past that is m or follows it."""
     return not after["past"](p, m) or (after["leaf"](p, found) and (m == found or after["hb"](m, found)))
 
 

@@ -1,5 +1,8 @@
-"""The symbolic KS does what the Python KS does: the same waits, logs, copies and pasts on every step of random runs and
-of all small ones."""
+"""Conformance test: the Z3 transition system in the manual proof of KS matches the Python model.
+
+Guards, logs, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting a
+pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from step_comparison import SMALL, Tie, all_moves, first_difference, start, walk
 
 
 def has(log, m):
-    """Whether m has an entry; the proofs do not have the initial ones, of number 0."""
+    """Whether the log has an entry for m. The proofs omit the initial entries, which have number 0."""
     return m in dict(log)
 
 

@@ -1,4 +1,8 @@
-"""The symbolic KS for broadcasts does what the Python model does: the same waits, clocks and copies."""
+"""Conformance test: the Z3 transition system in the manual proof of KS for broadcasts matches the Python model.
+
+The Z3 system follows random runs in lockstep and must agree on guards, clocks and packets. Omitting a pseudo-code step
+from it must be detected.
+"""
 
 from __future__ import annotations
 

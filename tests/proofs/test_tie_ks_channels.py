@@ -1,4 +1,8 @@
-"""KS with sequence numbers, and without duplicate information: the symbolic channels do what those of the models do."""
+"""Conformance test: the Z3 systems for KS with sequence numbers and with delta-encoded logs match their models.
+
+The Z3 system follows random runs in lockstep and must agree on guards and channel state. Omitting a pseudo-code step
+from it must be detected.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ ONE = (Process, Message)
 
 
 def arrivals(f, taken):
-    """A copy arrives, and is delivered then or later."""
+    """Yield the actions of a step. A copy arrives, and is delivered then or later."""
     p = taken.event.process
     if isinstance(taken.event, SendEvent):
         yield "send", (p, taken.message[:2])
@@ -59,7 +63,7 @@ SEQUENCE = Stepwise(
 
 
 def exchanges(f, taken):
-    """The O_M of each copy is that of KS in the state of the sender."""
+    """Yield the actions of a step, recording for each copy the log O_M that plain KS would send."""
     if isinstance(taken.event, SendEvent):
         _, copies = KS().sent(f.before[taken.event.process].ks, taken.message)
         for copy in copies:
@@ -73,7 +77,7 @@ def O_M(f, x, e):
 
 
 def kept(field):
-    """What is told to a process, or heard from one, as a relation of entries, and as one of their D-fields."""
+    """Return the relations for the entries and destinations of the log last sent to, or received from, a peer."""
     at = lambda f, p, e: dict(getattr(f.run.states[p], field)[e - 1])  # noqa: E731
     return {field: lambda f, p, e, m: m in at(f, p, e), f"{field}_D": lambda f, p, e, m, d: d in at(f, p, e)[m]}
 

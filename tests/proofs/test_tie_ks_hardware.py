@@ -1,5 +1,8 @@
-"""The symbolic KS on hardware multicast does what the Python one does: the same waits, logs, copies and pasts on every
-step of random runs and of all small ones."""
+"""Conformance test: the Z3 transition system for KS on hardware multicast matches the Python model.
+
+Guards, logs, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting a
+pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ from step_comparison import SMALL, all_moves, first_difference, start, walks
 
 TIE = replace(KS, model="ks-hardware", send=ks_hardware.snd, receive=ks_hardware.rcv)
 SILENT = ("SND(2) keep", "SND(2) purge")
-"""RCV(3) deletes at once what the first keeps, and RCV(5) purges what the second does."""
+"""RCV(3) deletes at once the entries that the first keeps, and RCV(5) purges the same ones as the second."""
 
 
 @pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4)], ids=str)

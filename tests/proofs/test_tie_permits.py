@@ -1,4 +1,8 @@
-"""Hybrid buffering, Cykas and isolated buffers: each step of a Python model is a sequence of the proved actions."""
+"""Conformance test: the Z3 systems for hybrid buffering, Cykas and isolated buffers match their Python models.
+
+The Z3 system follows random runs in lockstep and must agree on guards and fields; one step of a model is a sequence of
+its actions. Omitting a pseudo-code step from it must be detected.
+"""
 
 from __future__ import annotations
 

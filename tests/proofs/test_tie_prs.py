@@ -1,5 +1,8 @@
-"""The symbolic PRS does what the Python PRS does: the same waits, counts, pairs, copies and pasts on every step of
-random runs and of all small ones."""
+"""Conformance test: the Z3 transition system in the manual proof of PRS matches the Python model.
+
+Guards, counters, causal barriers, packets and causal pasts must agree on every step of random runs and of all small
+runs. Omitting a pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from step_comparison import SMALL, Tie, all_moves, first_difference, start, walk
 
 
 def pair(CB, d, a):
-    """The count of the pair of a in CB[d], 0 if there is none; two pairs of one process would be no count."""
+    """Return the count for process a in the causal barrier CB[d], or 0. A process has at most one pair."""
     found = [y for k, y in CB[d - 1] if k == a] or [0]
     assert len(found) == 1
     return found[0]

@@ -1,4 +1,8 @@
-"""The symbolic Psync does what the Python Psync does: the same waits, views and copies on every step of random runs."""
+"""Conformance test: the Z3 transition system in the manual proof of Psync matches the Python model.
+
+The Z3 system follows random runs in lockstep and must agree on guards, views and packets. Omitting a pseudo-code step
+from it must be detected.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ def ids(messages):
 
 
 def leaves_above(f, i, M):
-    """What `above` of the sender is at the send of M."""
+    """Return the sender's ghost `above` at the send of M."""
     return {(M, m): leaf for (p, m), leaf in f.tables.get("above", {}).items() if p == i}
 
 

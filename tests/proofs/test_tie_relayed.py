@@ -1,4 +1,8 @@
-"""The centralised and the hierarchical organisation: the symbolic systems do what the Python models do."""
+"""Conformance test: the Z3 systems for centralised and hierarchical relaying match their Python models.
+
+The Z3 system follows random runs in lockstep and must agree on enabled actions and causal pasts. Omitting a pseudo-code
+step from it must be detected.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +35,7 @@ def of_coordinator(run):
 
 
 def hop(p, m, sender):
-    """What it is that p gets m from `sender`."""
+    """Return the name of the action by which p gets m from `sender`."""
     if p != REPRESENTATIVE[p]:
         return "receive"
     return "up" if REPRESENTATIVE[sender] == p else "across"
@@ -54,7 +58,7 @@ def of_representatives(run):
 
 
 def zone_past_of(f, r, M):
-    """What happened before M among the representatives."""
+    """Return the messages that precede M among the representatives."""
     return {(m, M): known for (p, m), known in f.tables.get("zone_past", {}).items() if p == r}
 
 

@@ -1,5 +1,8 @@
-"""The symbolic RST does what the Python RST does: the same waits, counters, copies and pasts on every step of random
-runs and of all small ones."""
+"""Conformance test: the Z3 transition system in the manual proof of RST matches the Python model.
+
+Guards, counters, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting a
+pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 

@@ -1,9 +1,8 @@
-"""The symbolic SA does what the Python SA does: the same waits, counts, copies and pasts on every step of random runs
-and of all small ones.
+"""Conformance test: the Z3 transition system in the manual proof of SA matches the Python model.
 
-The symbolic system sends and receives extra messages in steps of their own: a step of the model is a send or a delivery
-and the extra messages that it sends, one after the other. The checker's pasts have no extra messages; `Told` adds them,
-as SA-12a has it.
+Guards, counters, packets and causal pasts must agree on every step of random runs and of all small runs. SA sends extra
+control messages: the model within a send or a delivery, the Z3 system in separate actions. The checker's causal pasts
+omit them, so `ExtendedHistory` adds them, following reading SA-12a.
 """
 
 from __future__ import annotations
@@ -36,9 +35,9 @@ Column = dict[tuple[int, int], int]
 
 @dataclass(frozen=True)
 class Told:
-    """What happened in a run, with extra messages: destinations of all messages in the order of their sends, sent and
-    delivered ones, the past of each process and that before each send, and what copies carry. Those of the application
-    are (sender, number), extra messages have negative numbers."""
+    """A run's history including extra messages: destinations in the order of sending, the causal past of each process
+    and send, the carried matrices, and the delivered and sent messages. Ids are (sender, number); extra messages have
+    negative numbers."""
 
     dests: dict[Id, frozenset[int]]
     past: dict[int, frozenset[Id]]
@@ -98,11 +97,11 @@ class Told:
 
 
 class RunTold(Run):
-    """A run that says what happened."""
+    """A run that records its `ExtendedHistory`."""
 
     @property
     def told(self) -> Told:
-        """So far."""
+        """The history so far."""
         nothing = {p: frozenset() for p in self.processes}
         return getattr(self, "_told", Told({}, nothing, {}, {}))
 
@@ -120,7 +119,7 @@ class RunTold(Run):
 
 
 def parts(taken):
-    """What one step is made of: (step of the symbolic system, message, its destinations)."""
+    """Yield the Z3 actions that make up one step, as (action, message, destinations)."""
     if taken.taken:
         m = name_of(taken.taken)
         yield ("user receive" if m[1] > 0 else "extra receive"), m, frozenset()
@@ -129,12 +128,12 @@ def parts(taken):
 
 
 def name_of(transit):
-    """A message."""
+    """Return the id of the message or extra message in transit."""
     return transit.message or (transit.packet.sender, -transit.number)
 
 
 def carried_by(transit, processes):
-    """What a copy carries; of an extra message it is one column."""
+    """Return the matrix that a packet carries. An extra message carries only one column."""
     packet = transit.packet
     if isinstance(packet, Signal):
         return {(a, d): packet.control[a - 1] if d == packet.to else 0 for a, d in product(processes, repeat=2)}
@@ -142,7 +141,7 @@ def carried_by(transit, processes):
 
 
 class Symbolic:
-    """The symbolic system, without the steps left out, and the fields that an action leaves as they were."""
+    """The Z3 system as Python functions, without omitted steps and without the ghost updates in `forgotten`."""
 
     def __init__(self, steps=ALL_STEPS, forgotten=()):
         actions = {
@@ -175,7 +174,7 @@ class Symbolic:
 
 
 def constants(told, p, m):
-    """e is the destination of an extra message."""
+    """Return the values of an action's constants; e is the destination of an extra message."""
     return {"i": p, "x": m, "e": min(told.dests[m])}
 
 
@@ -187,7 +186,7 @@ def matrices(run):
 
 
 def is_right(of, relations, told, args, found):
-    """Whether a ghost is what it must be."""
+    """Whether `found` is a valid value of the ghost `of`."""
     if of == "nth":
         return relations["nth"](*args) in (found, NONE)
     if of == "holder":
@@ -215,7 +214,7 @@ def first_difference(moves, symbolic):
 
 
 def difference_in(symbolic, run, taken, after, seen):
-    """What differs in one step, if anything does."""
+    """Return the name of the first guard or field that differs in one step, or None."""
     p, told, (M, DELIV) = taken.event.process, run.told, matrices(run)
     for name, m, dests in parts(taken):
         seen[name] += 1
@@ -245,7 +244,7 @@ def difference_in(symbolic, run, taken, after, seen):
 
 
 LONG = Bounds(processes=4, sends=6)
-"""d2 reset finds something only in runs longer than the others here, and not where extra messages do its work."""
+"""The reset in step d2 has an effect only in runs this long, and only if extra messages do not do its work."""
 SYMBOLIC = Symbolic()
 
 
@@ -266,7 +265,7 @@ SMALL = {
     Bounds(processes=3, sends=2): [108, 288, 18, 30],
     Bounds(processes=3, sends=3, dests="unicast"): [270, 510, 6, 6],
 }
-"""With K=1: how many sends and receives differ, and how many extra ones."""
+"""With K=1: the numbers of distinct sends, receives, extra sends and extra receives."""
 
 
 @pytest.mark.sweep("processes=3, sends=3, dests=unicast")

@@ -1,4 +1,8 @@
-"""Serialised broadcast and multicast: the symbolic systems do what the Python models do, token and all."""
+"""Conformance test: the Z3 systems for token-serialised broadcast and multicast match their Python models.
+
+The Z3 system follows random runs in lockstep and must agree on guards, fields and the token's position. Omitting a
+pseudo-code step from it must be detected.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +43,7 @@ def holders(run, field, nothing):
 
 
 def time(f, m):
-    """The place of a message among all."""
+    """Return the position of a message in the order of all sends, counted from 1."""
     return list(f.dests).index(m) + 1
 
 

@@ -1,5 +1,8 @@
-"""The symbolic SES does what the Python SES does: the same waits, clocks, pairs, copies and pasts on every step of
-random runs and of all small ones."""
+"""Conformance test: the Z3 transition system in the manual proof of SES matches the Python model.
+
+Guards, clocks, (destination, vector) pairs, packets and causal pasts must agree on every step of random runs and of all
+small runs. Omitting a pseudo-code step from the Z3 system must be detected.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ def has(V, d):
 
 
 def component(V, d, a):
-    """That of the vector for d: there is one only."""
+    """Return component a of the one vector stored for destination d."""
     (vector,) = [v for of, v in V if of == d]
     return vector[a - 1]
 

@@ -1,4 +1,8 @@
-"""Synchronous unicast and acknowledgements by the transport: the symbolic systems do what the Python models do."""
+"""Conformance test: the Z3 systems for synchronous and for acknowledged unicast match their Python models.
+
+The Z3 system follows random runs in lockstep and must agree on guards, fields and causal pasts. Omitting a pseudo-code
+step from it must be detected.
+"""
 
 from __future__ import annotations
 

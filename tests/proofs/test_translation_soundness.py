@@ -1,4 +1,7 @@
-"""Programs that a careless symbolic executor would translate wrongly. No test here relies on runs of a protocol."""
+"""Soundness tests of the symbolic executor: tricky Python programs must be translated exactly or refused.
+
+CPython is the oracle. No test here relies on runs of a protocol.
+"""
 
 import runpy
 import textwrap

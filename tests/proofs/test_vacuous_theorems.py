@@ -1,4 +1,4 @@
-"""A theorem reports blocked senders, and never takes one property for another of the same name."""
+"""Tests against misleading theorems: `prove` warns of blocked senders, and keeps properties of the same name apart."""
 
 from functools import partial
 from pathlib import Path

@@ -1,4 +1,7 @@
-"""Every axiom and every step of the theory for weaker orders is true of random runs, whichever events are barriers."""
+"""Tests that the axioms and step updates of the prover's theory for weaker orders are true in random runs.
+
+The theory has a parameter that says which events are barriers; the tests vary it at random.
+"""
 
 from itertools import product
 from random import Random
@@ -67,7 +70,7 @@ def random_run(run, worlds, order, chance):
 
 
 def timeless(run, worlds, top):
-    """The functions of messages and events at the end of the run, after which each process goes on sending."""
+    """Return the functions of messages and events at the end of the run, as if each process went on sending."""
     tables = {symbol: {} for symbol in (*TIMELESS, clocks.LATEST, clocks.AMOUNT)}
     for p, local in run.locals.items():
         last = worlds.of_state(p, local.state, local.past)
@@ -91,7 +94,7 @@ def agrees(world, definitions, real):
 
 
 def check_run(seed, order):
-    """Returns for each copy whether an awaited message was missing."""
+    """Check one random run. Return, for its copies, the set of answers to "was an awaited message missing?"."""
     chance, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
     question = ask(Anything, count, 6 + seed % 7, dests=load)
     barriers = w.Barriers(chance.choice((ODD, f.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)

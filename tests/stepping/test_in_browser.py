@@ -1,4 +1,5 @@
-"""`precede step` in a real browser: steps are taken, undone and branched, and the address holds the run."""
+"""Browser tests of `precede step`, the interactive stepper: taking, undoing and branching steps, saving the run, and
+restoring it from the URL."""
 
 from __future__ import annotations
 

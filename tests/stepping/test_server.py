@@ -1,4 +1,5 @@
-"""`precede step`: a path of choices is a run; the server answers only its own page, on the loopback interface."""
+"""Tests of the HTTP server of `precede step`. A path, a list of indices into the enabled steps, identifies a run. The
+server listens on the loopback interface and answers only its own page."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Broken readings: TLC's counterexample is as short as ours, and it is a run of the Python model.
+"""Tests that TLC's counterexamples to faulty readings are as short as the engine's and replay on the Python model.
 
-One broken reading of each algorithm by default, the others with `pytest -m sweep`.
+A reading is one interpretation of a paper's ambiguous step. One runs by default, the rest with `pytest -m sweep`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""TLC and the engine agree on verdict, distinct states, transitions and depth under every switch of the system."""
+"""Tests that TLC and the engine agree on verdict, states, transitions and depth for various channels and workloads."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from tla_runs import counts, engine, needs_java, tlc
 pytestmark = needs_java
 
 LOSSY = "Delivery NoNeedlessDelay"
-"""What a reading that loses causal order still satisfies, so that TLC explores its whole bound."""
+"""Properties that still hold under a reading that violates causal order, so that TLC explores all states."""
 
 
 @pytest.mark.sweep

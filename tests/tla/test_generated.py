@@ -1,4 +1,4 @@
-"""The TLA+ module that is generated from a model has the model's states; and a user's own module is compared too."""
+"""Tests that TLA+ modules generated from Python models, or written by users, have the model's states under TLC."""
 
 import json
 import shutil

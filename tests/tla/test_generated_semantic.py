@@ -1,4 +1,4 @@
-"""The TLA+ module that is generated from a model of semantic order has the model's states."""
+"""Tests that TLA+ modules generated from models of semantic order have the model's states under TLC."""
 
 import json
 import shutil

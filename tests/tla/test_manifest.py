@@ -1,8 +1,7 @@
-"""The manifest is true: its files are those in `tla/`, precede finds what it says, and so does TLC.
+"""Tests of the manifest of expected TLC results: it matches the files in `tla/`, and precede and TLC reproduce it.
 
-By default precede does all runs but the large ones and a slow one, and TLC the small runs of `OF_EVERY_TEST`: its
-states are those of precede, one by one. The other small runs of TLC, and all other runs: `precede tlc --all`, or
-`pytest -m sweep tests/tla/test_manifest.py`.
+By default precede does the small and the failing runs, except for slow ones. TLC's runs, which also compare the sets of
+states, and all other runs: `precede tlc --all`, or `pytest -m sweep tests/tla/test_manifest.py`.
 """
 
 from __future__ import annotations

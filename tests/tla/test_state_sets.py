@@ -1,4 +1,4 @@
-"""TLC and the engine reach the same set of states, one by one."""
+"""Tests that TLC and the engine reach the same set of states, by comparing TLC's dump state by state."""
 
 from __future__ import annotations
 

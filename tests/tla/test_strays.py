@@ -1,4 +1,4 @@
-"""Where the specification says something else than the model, `precede tlc --states` shows a shortest run to it."""
+"""Tests that `precede tlc --states` shows a shortest run to a state that only the specification or the model has."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Refinement, liveness, symmetry, coverage and random walks, by TLC itself."""
+"""Tests of TLC's further modes against the Python models: refinement, liveness, symmetry, coverage, random walks."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def tlc(model: str, bounds: Bounds, readings: str, properties: tuple[str, ...], 
 
 
 def executed(model: str, bounds: Bounds, readings: str, theirs: TlcResult) -> str:
-    """What the Python model makes of TLC's counterexample."""
+    """Replay TLC's counterexample on the Python model; return "there" or "gone" for the violation."""
     calls = calls_of(model, readings, bounds)
     schedule = schedule_of(calls, bounds, theirs.trace, theirs.loop)
     assert len(schedule) == theirs.trace_length
@@ -76,7 +76,7 @@ def test_a_stuck_state_is_a_run_that_ends_there():
 
 
 def test_without_fairness_of_each_step_a_token_goes_round_for_ever(monkeypatch):
-    """The Python model judges fairness step by step, so it takes the steps and finds the run unfair."""
+    """The Python model assumes fairness of each step, so it replays the run but finds it unfair."""
     write = running.write_specification
 
     def weakened(folder, model, cfg):

@@ -1,4 +1,4 @@
-"""TLC's labelled transition relation is that of precede, step by step."""
+"""Tests that TLC's labelled state graph has exactly the transitions of the Python model."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def _in_words(transition: Transition, states: list[State]) -> str:
 
 
 def relations(model, sends, folder, readings="", settings="", other=None):
-    """TLC's graph of the model's widest load against our transitions, with the same readings or with `other`."""
+    """Compare TLC's graph under `readings` with the engine's under `other` (by default the same readings)."""
     calls = calls_of(model, readings, Bounds(), settings)
     bounds = Bounds(processes=3, sends=sends, dests=calls.model.load, channel=calls.model.channel)
     graph = folder / "graph.dot"

@@ -1,4 +1,4 @@
-"""TLC checks that the specification allows a run of ours, state by state, and says where it does not."""
+"""Tests of trace validation: TLC checks that the specification allows a given run, or names the first wrong step."""
 
 from __future__ import annotations
 
@@ -52,9 +52,9 @@ def test_a_run_of_the_model_is_one_of_the_specification():
 @pytest.mark.sweep
 @pytest.mark.parametrize("model", quick(MODULES, ["centralised"]))
 def test_a_random_run_of_every_model_is_one_of_its_specification(model):
-    """Those that take packets on arrival are asked on FIFO channels: a specification tells no two equal packets.
+    """Models that accept every packet on arrival get FIFO channels: a specification cannot tell equal packets apart.
 
-    That of `centralised` has a variable `taken`.
+    The specification of `centralised` has a variable `taken`.
     """
     loaded = load_model(model)
     channel = loaded.model.channel if loaded.model.direct or loaded.model.channel == "rendezvous" else "fifo"

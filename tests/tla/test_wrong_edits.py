@@ -1,4 +1,4 @@
-"""A wrong edit of a specification is noticed by the comparison with the model."""
+"""Mutation tests of the TLA+ specifications: the comparison with the Python model detects a wrong edit."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ EDITS = [
 
 
 def edited(monkeypatch, module, old, new):
-    """TLC gets the module with `new` for `old`."""
+    """Make TLC read `module` with `old` replaced by `new`."""
 
     def write(folder, model, cfg):
         write_specification(folder, model, cfg)

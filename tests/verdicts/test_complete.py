@@ -1,4 +1,5 @@
-"""The registry has every row of the reference, and every variant that a model can be set to."""
+"""Tests that the registry of the papers' claims and readings is complete: it has every entry of `reference.toml`, and
+every variant that a model offers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Rows decided live: shared explorations, what differs from the registry, Ctrl-C."""
+"""Tests of the session that runs the evidence for registry rows (claims and readings): shared explorations, differences
+from the expected results, and interruption."""
 
 from __future__ import annotations
 

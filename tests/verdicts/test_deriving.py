@@ -1,4 +1,4 @@
-"""The rule from outcomes to a verdict."""
+"""Tests of the rules that derive the verdict on a claim or reading from the results of its checks and proofs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Every engine that the registry can name: what it answers, about which bound."""
+"""Tests of every kind of evidence that a registry row can name (check, seek, compare, prove, TLC and others): the
+results of each, and the bound that it reports."""
 
 from __future__ import annotations
 

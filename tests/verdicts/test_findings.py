@@ -1,4 +1,5 @@
-"""The page of findings is what the registry makes of it."""
+"""Tests of `precede findings`, which generates a Markdown summary from the registry of the papers' claims and
+readings."""
 
 from __future__ import annotations
 

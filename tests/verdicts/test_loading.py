@@ -1,4 +1,5 @@
-"""The registry's files: what they must be, and that every row is derived from what it expects."""
+"""Tests of the registry of the papers' claims and readings: parsing and selecting rows, and consistency rules, such as
+that each verdict follows from the expected results of its evidence."""
 
 from __future__ import annotations
 

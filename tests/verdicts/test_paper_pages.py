@@ -1,4 +1,5 @@
-"""The pages in models/papers/ are current, complete and linked, and their prose agrees with the registry."""
+"""Tests of the generated Markdown page for each paper: the committed pages are current and complete, their links and
+commands work, and their prose agrees with the registry."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The quick part of the evidence of all rows, carried out: it says what the registry expects.
+"""Runs the quick evidence of every registry row and compares the results with the expected ones.
 
-A class for each family, so that they can run on several processes; `precede claims --check` and `precede readings
---check` carry out all of it.
+The families of rows are in separate classes, so that they can run in parallel. `precede claims --check` and `precede
+readings --check` run all evidence.
 """
 
 from __future__ import annotations

@@ -1,4 +1,5 @@
-"""No paper is accused of what was not read in it, and every refutation of a claim stands twice."""
+"""Tests of the rules for calling a paper's claim refuted: the paper itself was read, the claim is wrong as stated, and
+a test that uses no code of precede reproduces the refutation."""
 
 from __future__ import annotations
 

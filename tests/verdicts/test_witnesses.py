@@ -1,4 +1,5 @@
-"""The runs that come with refuted rows: taken again they are the same and still wrong; so are runs of their scripts."""
+"""Tests of the stored counterexamples of refuted registry rows. Each replays with its violation, and exploring its
+scenario finds the violation again."""
 
 from __future__ import annotations
 
@@ -24,10 +25,10 @@ REFUTED = {row.id: row for row in load_registry() if row.verdict == "refuted"}
 IDS = sorted(file.stem for file in FOLDER.glob("*.json"))
 TRACES = {id: read_trace(committed(id)) for id in IDS}
 VIOLATED = [id for id, trace in TRACES.items() if trace.violation is not None and ":" not in trace.model]
-"""All but those of differences between two algorithms and of sizes, which violate nothing, and of models that are no
-built-in ones, whose code is not run because a trace names it."""
+"""The ids of traces with a violation and a built-in model. Traces of comparisons and sizes violate nothing, and precede
+does not run code that only a trace names."""
 QUICK = [id for id in VIOLATED[:6] if id != "BJ-1b"]
-"""Those whose scenarios are explored by default."""
+"""The ids whose scenarios the default test run explores."""
 
 
 def test_every_run_is_taken_again_and_is_still_wrong():

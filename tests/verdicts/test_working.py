@@ -1,4 +1,5 @@
-"""Runs carried out side by side, and runs kept for the next command: the answers are those of one process."""
+"""Tests of running the registry's evidence in worker processes and of caching its results between commands. The results
+must equal those of a single process."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Space-time diagrams: the whole run is on them, no names overlap, nothing from outside gets out of its quotes."""
+"""Tests of space-time diagrams in SVG: every step is drawn, labels do not overlap, and input strings are escaped."""
 
 from __future__ import annotations
 

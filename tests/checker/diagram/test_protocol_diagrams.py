@@ -1,4 +1,4 @@
-"""Diagrams of protocols: signals, steps without a packet, what is held, faults, rendezvous, the loop of a lasso."""
+"""Tests of how diagrams show signals (control messages), buffered messages, faults, rendezvous and lassos."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ FAULTY = {"duplicates": 2, "losses": 2, "crashes": 1, "restarts": 1}
 
 
 def groups(trace, kind):
-    """The groups of a class, each with its tooltip."""
+    """Return (tooltip, element) for each SVG group of the class `kind`."""
     root = ElementTree.fromstring(draw(trace))
     return [(g.find(f"{SVG}title").text, g) for g in root.iter(f"{SVG}g") if g.get("class") == kind]
 

@@ -1,4 +1,5 @@
-"""A trace carries the names of its scenario or log, and texts and diagrams show them."""
+"""Tests that a trace stores the names of processes and messages from its scenario or log, and shows them in text and
+diagrams."""
 
 from dataclasses import replace
 

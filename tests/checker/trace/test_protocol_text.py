@@ -1,4 +1,4 @@
-"""Traces of protocols as text: signals, names of steps, what is held, faults, settings, loops."""
+"""Tests of the text form of traces with signals (control messages), buffered messages, faults, settings and lassos."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Traces of models with signals, buffers, joint steps and faults: kept whole, replayed, judged again, untrusted."""
+"""Tests of trace files with signals, buffers, joint steps and faults: round trip, replay, files of older versions, and
+rejection of inconsistent steps."""
 
 from __future__ import annotations
 

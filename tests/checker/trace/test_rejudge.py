@@ -1,4 +1,5 @@
-"""What a trace claims, judged again: lassos, messages held, faults, double deliveries."""
+"""Tests that replay checks a trace's recorded violation again, for lassos (with their fairness), buffered messages,
+faults and double deliveries."""
 
 from __future__ import annotations
 
@@ -17,7 +18,7 @@ from toy_models import send, trace_of
 
 
 def claimed(trace: Trace, *violation: str, loop: int | None = None) -> Trace:
-    """The trace, which claims to end in this violation."""
+    """Return the trace with this violation recorded at its end."""
     return replace(trace, violation=Violation(*violation, loop=loop))
 
 

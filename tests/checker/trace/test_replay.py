@@ -1,4 +1,5 @@
-"""Replaying a trace: the same, or the first step that differs; and whether what was wrong still is."""
+"""Tests of trace replay: it finds the first step at which the model differs from the trace, checks the recorded
+violation again, and never runs code that only the trace file names."""
 
 from __future__ import annotations
 

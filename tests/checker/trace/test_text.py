@@ -1,4 +1,5 @@
-"""Traces as text: numbered steps, states in the paper's names, differences only, one process only."""
+"""Tests of the text form of a trace: numbered steps, states with the paper's variable names, the filters for
+differences and for one process, and escaping."""
 
 from __future__ import annotations
 

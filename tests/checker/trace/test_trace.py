@@ -1,4 +1,4 @@
-"""Trace files: complete, deterministic, written whole or not at all, and read as if they came from a stranger."""
+"""Tests of trace files: they are complete and deterministic, written atomically, and validated as untrusted input."""
 
 from __future__ import annotations
 

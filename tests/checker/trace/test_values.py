@@ -1,4 +1,5 @@
-"""A model's values as JSON, as text, and compared: readable, in one order, safe to print."""
+"""Tests of encoding a model's values as JSON, formatting them as text, and listing the differences between two
+states."""
 
 from __future__ import annotations
 
