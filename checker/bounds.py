@@ -15,11 +15,11 @@ Channel = Literal["unordered", "fifo", "fifo-delivery", "fifo-arrival", "rendezv
 SelfAddressed = Literal["forbidden", "network", "at-send"]
 DESTS: tuple[str, ...] = get_args(Dests)
 CHANNELS: tuple[str, ...] = get_args(Channel)
-SELF: tuple[str, ...] = get_args(SelfAddressed)
-MOST_PROCESSES = 62
-MOST_SENDS = 2000
-MOST_MULTICASTING = 12
-MOST_FAULTS = 100
+SELF_ADDRESSING_MODES: tuple[str, ...] = get_args(SelfAddressed)
+MAX_PROCESSES = 62
+MAX_SENDS = 2000
+MAX_MULTICAST_PROCESSES = 12
+MAX_FAULTS = 100
 
 
 @dataclass(frozen=True)
@@ -47,13 +47,13 @@ class Bounds:
         for value, allowed, option in (
             (self.dests, DESTS, "--dests"),
             (self.channel, CHANNELS, "--channel"),
-            (self.self_addressed, SELF, "--self"),
+            (self.self_addressed, SELF_ADDRESSING_MODES, "--self"),
         ):
             if value not in allowed:
                 raise UsageError(f"{option} {value}: choose one of {', '.join(allowed)}")
         for count, option in zip(self.faults, ("--duplicate", "--lose", "--crash", "--restart"), strict=True):
-            if not 0 <= count <= MOST_FAULTS:
-                raise ConfigurationError(f"{option} {count}: give 0 to {MOST_FAULTS}")
+            if not 0 <= count <= MAX_FAULTS:
+                raise ConfigurationError(f"{option} {count}: give 0 to {MAX_FAULTS}")
         if bool(self.groups) != (self.dests == "groups"):
             raise UsageError(
                 "--dests groups and --groups go together: --groups 1,2;2,3 names the members of each group"
@@ -70,11 +70,11 @@ class Bounds:
             raise ConfigurationError(f"--sends {self.sends}: at least 1 send is needed")
         if self.sends_per_process is not None and self.sends_per_process < 1:
             raise ConfigurationError(f"--sends-per-process {self.sends_per_process}: at least 1 is needed")
-        if self.processes > MOST_PROCESSES:
-            raise ConfigurationError(f"--processes {self.processes}: at most {MOST_PROCESSES} are supported")
+        if self.processes > MAX_PROCESSES:
+            raise ConfigurationError(f"--processes {self.processes}: at most {MAX_PROCESSES} are supported")
 
-        if self.sends > MOST_SENDS:
-            raise ConfigurationError(f"{self.sends} sends: at most {MOST_SENDS:,} are supported")
+        if self.sends > MAX_SENDS:
+            raise ConfigurationError(f"{self.sends} sends: at most {MAX_SENDS:,} are supported")
 
     @property
     def faults(self) -> tuple[int, int, int, int]:
@@ -97,10 +97,10 @@ class Bounds:
         if self.dests == "groups":
             own = {group & frozenset(others) for group in self.groups if sender in group}
             return tuple(sorted((dests for dests in own if dests), key=lambda dests: (len(dests), sorted(dests))))
-        if self.dests == "multicast" and self.processes > MOST_MULTICASTING:
+        if self.dests == "multicast" and self.processes > MAX_MULTICAST_PROCESSES:
             raise ConfigurationError(
                 f"--processes {self.processes} --dests multicast: trying every set of destinations is possible for "
-                f"at most {MOST_MULTICASTING} processes; choose --dests unicast or broadcast, or list the sends in a "
+                f"at most {MAX_MULTICAST_PROCESSES} processes; choose --dests unicast or broadcast, or list the sends in a "
                 "--scenario"
             )
         sizes = (1,) if self.dests == "unicast" else range(1, len(others) + 1)

@@ -10,7 +10,7 @@ from .bounds import Bounds
 from .calls import ModelCalls
 from .exploration import CALLED_IN_NO_RUN
 from .properties import UserProperty
-from .question import ENGINES, Question, Search
+from .question import ENGINES, Problem, SearchOptions
 from .result import Result
 
 __all__ = ["CALLED_IN_NO_RUN", "ENGINES", "examine"]
@@ -21,5 +21,5 @@ warnings.warn(f"{__name__} has moved to {exploration.__name__}", DeprecationWarn
 def examine(calls: ModelCalls, bounds: Bounds, properties: tuple[str | UserProperty, ...], **options: Any) -> Result:
     """Build a `Problem` from the arguments and model-check it."""
     scenario, limits, on_progress = (options.pop(name, None) for name in ("scenario", "limits", "on_progress"))
-    search = Search(order=options.pop("search", "bfs"), **options)
-    return exploration.examine(Question(calls, bounds, properties, scenario, search, limits), on_progress)
+    search = SearchOptions(order=options.pop("search", "bfs"), **options)
+    return exploration.model_check(Problem(calls, bounds, properties, scenario, search, limits), on_progress)

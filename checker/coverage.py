@@ -13,14 +13,14 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from .result import Judged, PropertyResult
+from .result import EventCounts, PropertyResult
 
 if TYPE_CHECKING:
     from precede.models import Model
 
     from .properties import UserProperty
 
-NEEDS = {
+REQUIRED_EVENTS = {
     "CausalOrder": "deliveries",
     "Integrity": "deliveries",
     "Delivery": "sends",
@@ -32,55 +32,61 @@ NEEDS = {
 }
 """For each built-in property, the kind of event that some run must contain before it can be said to hold."""
 
-NEEDS_OF_KIND = {"state": "steps", "packet": "sends", "step": "steps", "global": "steps"}
+REQUIRED_EVENTS_BY_KIND = {"state": "steps", "packet": "sends", "step": "steps", "global": "steps"}
 """The same for user-defined properties, by `UserProperty.kind`."""
 
 
-def settled(
+def downgrade_vacuous(
     results: Iterable[PropertyResult],
     properties: Iterable[str | UserProperty],
-    judged: Judged,
+    counts: EventCounts,
     model: Model,
 ) -> tuple[PropertyResult, ...]:
     """Return the verdicts with each vacuous `holds` changed to `incomplete`, and the reason in its note.
 
     `properties` are the checked properties, in the order of `results`; `counts` counts the events explored.
     """
-    return tuple(_settled(result, item, judged, model) for result, item in zip(results, properties, strict=True))
+    return tuple(
+        _downgrade_if_vacuous(result, item, counts, model) for result, item in zip(results, properties, strict=True)
+    )
 
 
-def _settled(result: PropertyResult, item: str | UserProperty, judged: Judged, model: Model) -> PropertyResult:
-    needed = NEEDS[item] if isinstance(item, str) else NEEDS_OF_KIND[item.kind]
+def _downgrade_if_vacuous(
+    result: PropertyResult, item: str | UserProperty, counts: EventCounts, model: Model
+) -> PropertyResult:
+    needed = REQUIRED_EVENTS[item] if isinstance(item, str) else REQUIRED_EVENTS_BY_KIND[item.kind]
     if not isinstance(item, str) and "deliveries" in item.needs:
         needed = "deliveries"
-    if result.verdict != "holds" or getattr(judged, needed):
+    if result.verdict != "holds" or getattr(counts, needed):
         return result
-    return replace(result, verdict="incomplete", note=f"nothing was judged: {why_nothing(judged, model)}", empty=True)
+    return replace(
+        result, verdict="incomplete", note=f"nothing was judged: {explain_vacuity(counts, model)}", empty=True
+    )
 
 
-def why_nothing(judged: Judged, model: Model) -> str:
+def explain_vacuity(counts: EventCounts, model: Model) -> str:
     """Explain why there was nothing to check, naming the model's method that never returned a step."""
-    if judged.sends:
-        return f"no message was ever delivered{_blame(model, 'receive') if model.direct else ''}"
-    return f"no message was ever sent{_blame(model, 'send')}"
+    if counts.sends:
+        return f"no message was ever delivered{_blame_method(model, 'receive') if model.direct else ''}"
+    return f"no message was ever sent{_blame_method(model, 'send')}"
 
 
-def _blame(model: Model, method: str) -> str:
+def _blame_method(model: Model, method: str) -> str:
     name = f"{type(model).__name__}.{method}"
-    if _returns_nothing(model, method):
+    if _always_returns_none(model, method):
         return f": {name} has no `return` that gives a step"
     return f": {name} returned None each time"
 
 
-def _returns_nothing(model: Model, method: str) -> bool:
+def _always_returns_none(model: Model, method: str) -> bool:
     """Return whether a method can only return None; False if its source is unavailable."""
     try:
         tree = ast.parse(textwrap.dedent(inspect.getsource(getattr(type(model), method))))
     except (OSError, TypeError, SyntaxError, ValueError):
         return False
-    gives = (ast.Yield, ast.YieldFrom)
+    yields = (ast.Yield, ast.YieldFrom)
     return not any(
-        isinstance(node, gives)
+        isinstance(node, yields)
         or (isinstance(node, ast.Return) and node.value is not None and not _is_none(node.value))
         for node in ast.walk(tree)
     )

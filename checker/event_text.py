@@ -12,18 +12,18 @@ from .history import MessageId
 from .result import Event, FaultEvent, InternalEvent, ReceiveEvent, SendEvent
 
 
-def name(message: MessageId) -> str:
+def format_message_id(message: MessageId) -> str:
     """Format a message id: "1.2" is the second message of process 1."""
     return f"{message[0]}.{message[1]}"
 
 
-def name_or_signal(message: MessageId | None) -> str:
+def format_message_or_signal(message: MessageId | None) -> str:
     """Format a message id; return "signal" for None."""
-    return "signal" if message is None else name(message)
+    return "signal" if message is None else format_message_id(message)
 
 
 @dataclass(frozen=True)
-class Names:
+class DisplayNames:
     """The names that a log or a scenario gives to processes and messages. Unnamed ones are shown by number.
 
     `processes` is empty, or has a name for every process, process 1 first.
@@ -45,18 +45,18 @@ class Names:
 
     def message(self, message: MessageId | None) -> str:
         """Name a message: "order 17", or "1.2"; "signal" for None."""
-        return "signal" if message is None else self.messages.get(message, name(message))
+        return "signal" if message is None else self.messages.get(message, format_message_id(message))
 
     def reworded(self, text: str) -> str:
         """Replace message ids such as "1.2" in `text` by the names of the messages."""
-        named = {name(message): own for message, own in self.messages.items()}
+        named = {format_message_id(message): own for message, own in self.messages.items()}
         return re.sub(r"(?<![\w.])\d+\.\d+(?!\w|\.\d)", lambda found: named.get(found[0], found[0]), text)
 
 
-NUMBERS = Names()
+NO_NAMES = DisplayNames()
 
 
-def kind_of(event: Event) -> str:
+def event_kind(event: Event) -> str:
     """Return "send", "receive", "internal", "joint", "duplicate", "lose", "crash" or "restart"."""
     if isinstance(event, FaultEvent):
         return event.kind
@@ -67,7 +67,7 @@ def kind_of(event: Event) -> str:
     return "internal" if isinstance(event, InternalEvent) else "joint"
 
 
-def describe(event: Event, message: Message | None = None, called: str = "", names: Names = NUMBERS) -> str:
+def describe(event: Event, message: Message | None = None, called: str = "", names: DisplayNames = NO_NAMES) -> str:
     """Describe an event: "send 1.1 to 2,3", "receive signal from 2 at 3", "process 2: pass the token".
 
     `message` is the message sent, or carried by the packet; `called` the model's name for an internal or joint step.
@@ -76,18 +76,18 @@ def describe(event: Event, message: Message | None = None, called: str = "", nam
         number = f" {names.message(message[:2])}" if message else ""
         return f"send{number} to {','.join(map(names.place, sorted(event.dests)))}"
     if isinstance(event, ReceiveEvent):
-        return f"receive {_packet(event.message, event.sender, names)} at {names.place(event.process)}"
+        return f"receive {_describe_packet(event.message, event.sender, names)} at {names.place(event.process)}"
     if isinstance(event, InternalEvent):
         return f"{names.process(event.process)}: {called or 'internal step'}"
     if isinstance(event, FaultEvent):
         if event.kind in ("crash", "restart"):
             return f"{event.kind} {names.process(event.process)}"
-        packet = _packet(message[:2] if message else None, event.sender, names)
+        packet = _describe_packet(message[:2] if message else None, event.sender, names)
         return f"{event.kind} {packet} to {names.place(event.process)}"
     return f"all processes: {called or 'joint step'}"
 
 
-def _packet(message: MessageId | None, sender: int | None, names: Names) -> str:
+def _describe_packet(message: MessageId | None, sender: int | None, names: DisplayNames) -> str:
     """Name a packet, adding the transmitting process unless the message id implies it."""
     from_whom = "" if sender is None or (message and message[0] == sender) else f" from {names.place(sender)}"
     return names.message(message) + from_whom

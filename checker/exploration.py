@@ -18,78 +18,80 @@ from .calls import ModelCalls
 from .engine import Limits, explore
 from .engine.past_detail import FULL
 from .errors import ModelError, PropertyError, UsageError
-from .histories import FailedCall, explore_histories, why_not
+from .histories import UnconfirmedCallError, explain_unsupported, explore_histories
 from .histories.applicability import needs_transmissions
-from .histories.check import NOT_EXACT
-from .histories.confirmation import SHORTER
-from .program_verdicts import confirmed
+from .histories.check import INEXACT_NOTE
+from .histories.confirmation import MAX_SHORTENING_STATES
+from .program_verdicts import confirm_program_result
 from .progress import Progress
-from .properties import is_global, name_of
-from .question import AUTOMATIC, BY_STATES, Question
+from .properties import is_global, property_name
+from .question import AUTO_SEARCH, STATE_SEARCH, Problem
 from .result import Result
 from .stop_reason import StopReason, is_interrupt
-from .symmetric import require_alike
-from .vacuity import require_finished_scenario
+from .symmetric import require_symmetric_problem
+from .vacuity import downgrade_unfinished_scenario
 
 CALLED_IN_NO_RUN = (
     "the model failed on a step that may not occur in any real run, so global states were searched instead"
 )
 NOT_SYMMETRIC = "symmetry could not be verified for every call, so all states were searched"
-FIRST_STATES = 200_000
+INITIAL_SEARCH_STATES = 200_000
 """For a program or a scenario: the number of global states to search before choosing an engine."""
-FEW_STATES = 500_000
+SMALL_PROBLEM_STATES = 500_000
 """A problem with fewer estimated global states takes a few seconds, and stays with the state engine."""
-SHORT_RUNS = 50_000
+SHORT_SEARCH_STATES = 50_000
 """For a larger problem: the number of global states to search for short counterexamples before choosing an engine."""
 TRIAL_STATES = 5_000
 """The engines are compared at the smallest number of sends that yields this many global states."""
-SHORTEST_WITHIN = 5_000_000
+SHORTENING_STATES = 5_000_000
 """After that choice: the number of global states to search for a shorter counterexample than histories found."""
-MANY_RUNS = (
+MANY_RUNS_WARNING = (
     "faults, acknowledgements and relays multiply a program's runs, so this may take long and need much memory; fewer "
     "--sends or --merge-states make it faster"
 )
 
 
-def examine(question: Question, on_progress: Callable[[Progress], None] | None = None) -> Result:
+def model_check(problem: Problem, on_progress: Callable[[Progress], None] | None = None) -> Result:
     """Check the properties of a problem with the requested engine, or with the most suitable one.
 
     histories/README.md, "When this engine is used", explains how `auto` chooses. Raises UsageError if the requested
     engine does not apply, and ModelError if the model breaks its contract.
     """
-    program = question.calls.program
+    program = problem.calls.program
     if program is None:
         try:
-            return require_finished_scenario(question, _searched(question, on_progress), on_progress)
+            return downgrade_unfinished_scenario(problem, _choose_engine_and_search(problem, on_progress), on_progress)
         except UsageError as error:
-            if question.search.assume_symmetry and str(error).startswith("--symmetry"):
+            if problem.search.assume_symmetry and str(error).startswith("--symmetry"):
                 raise UsageError(f"--assume-{str(error).removeprefix('--')}") from None
             raise
     with program:
-        result = require_finished_scenario(question, _searched_short_runs_first(question, on_progress), on_progress)
-        return confirmed(result, question, program)
+        result = downgrade_unfinished_scenario(problem, _search_short_runs_first(problem, on_progress), on_progress)
+        return confirm_program_result(result, problem, program)
 
 
-def _searched_short_runs_first(question: Question, on_progress: Callable[[Progress], None] | None) -> Result:
+def _search_short_runs_first(problem: Problem, on_progress: Callable[[Progress], None] | None) -> Result:
     """Search a program. A bug in a short run is reported at once, without waiting for the other properties."""
-    limits = question.limits or Limits()
-    if question.search != AUTOMATIC or limits.states is not None:
-        return _searched(question, on_progress)
-    first = _searched(replace(question, limits=replace(limits, states=FIRST_STATES)), on_progress)
-    if first.complete or (first.distinct_states or 0) < FIRST_STATES:
+    limits = problem.limits or Limits()
+    if problem.search != AUTO_SEARCH or limits.states is not None:
+        return _choose_engine_and_search(problem, on_progress)
+    first = _choose_engine_and_search(
+        replace(problem, limits=replace(limits, states=INITIAL_SEARCH_STATES)), on_progress
+    )
+    if first.complete or (first.distinct_states or 0) < INITIAL_SEARCH_STATES:
         return first
     if first.verdict == "violated":
         return replace(first, stopped="a violation was found; --engine states goes on to decide the other properties")
-    program = question.calls.program
-    if program and not program.merge_states and (any(question.bounds.faults) or program.answers.has_own_packets):
-        warnings.warn(MANY_RUNS, stacklevel=1)
+    program = problem.calls.program
+    if program and not program.merge_states and (any(problem.bounds.faults) or program.answers.sends_extra_packets):
+        warnings.warn(MANY_RUNS_WARNING, stacklevel=1)
     limits = replace(limits, spent=first.seconds)
-    result = _searched(replace(question, limits=limits), on_progress)
+    result = _choose_engine_and_search(replace(problem, limits=limits), on_progress)
     return replace(result, seconds=first.seconds + result.seconds)
 
 
-def _searched(question: Question, on_progress: Callable[[Progress], None] | None) -> Result:
-    search = question.search
+def _choose_engine_and_search(problem: Problem, on_progress: Callable[[Progress], None] | None) -> Result:
+    search = problem.search
     if search.engine == "histories" and search.order != "bfs":
         raise UsageError(
             "--engine histories has no --search, since it does not follow single runs; use --engine states"
@@ -97,20 +99,20 @@ def _searched(question: Question, on_progress: Callable[[Progress], None] | None
     if search.engine == "histories" and search.keep != "rows":
         raise UsageError(f"--engine histories keeps no global states, and so no {search.keep}; use --engine states")
     if search.symmetry:
-        require_alike(question.calls, question.bounds, question.properties, question.scenario)
-    engines = _Engines(question.limits or Limits(), on_progress)
+        require_symmetric_problem(problem.calls, problem.bounds, problem.properties, problem.scenario)
+    engines = _EngineRunner(problem.limits or Limits(), on_progress)
     if search.engine == "histories":
-        return engines.histories(question, SHORTER)
-    if search.engine == "states" or not _allows_histories(question):
-        return engines.states(question)
-    if _is_plain(question):
-        return engines.in_all(_histories_then_states(question, engines, SHORTER))
-    if search.symmetry or question.calls.program:
-        return engines.states(question)
-    return engines.in_all(_states_then_faster(question, engines))
+        return engines.run_histories(problem, MAX_SHORTENING_STATES)
+    if search.engine == "states" or not _allows_histories(problem):
+        return engines.run_states(problem)
+    if _is_simple_problem(problem):
+        return engines.with_totals(_run_histories_then_states(problem, engines, MAX_SHORTENING_STATES))
+    if search.symmetry or problem.calls.program:
+        return engines.run_states(problem)
+    return engines.with_totals(_run_states_then_faster_engine(problem, engines))
 
 
-class _Engines:
+class _EngineRunner:
     """Runs several searches, one after another, within the time and state limits of one problem."""
 
     def __init__(self, limits: Limits, on_progress: Callable[[Progress], None] | None) -> None:
@@ -119,169 +121,175 @@ class _Engines:
         self.seconds = 0.0
         self.interrupted: str | None = None
 
-    def states(self, question: Question, most: int | None = None) -> Result:
+    def run_states(self, problem: Problem, max_states: int | None = None) -> Result:
         """Run the state engine, on about `max_states` global states at most if that is given."""
-        search = question.search
+        search = problem.search
         result = explore(
-            question.calls, question.bounds, question.properties, search=search.order,
-            keep="orbits" if search.symmetry else search.keep, limits=self._left(most), scenario=question.scenario,
+            problem.calls, problem.bounds, problem.properties, search=search.order,
+            keep="orbits" if search.symmetry else search.keep, limits=self._remaining_limits(max_states), scenario=problem.scenario,
             on_progress=self.on_progress, seed=search.seed, walks=search.walks,
         )  # fmt: skip
-        self._counted(result)
+        self._account_for(result)
         if not search.symmetry or search.assume_symmetry:
             return result
         if not result.complete and all(p.verdict != "holds" for p in result.properties):
             return result  # its counterexamples are real runs
-        if self._is_symmetric(question):
-            return self.in_all(replace(result, symmetry="verified"))
-        question.calls.forget_marks()
-        full = self.states(replace(question, search=replace(search, symmetry=False)), most)
-        return self.in_all(replace(full, notes=(*full.notes, NOT_SYMMETRIC)))
+        if self._verify_symmetry(problem):
+            return self.with_totals(replace(result, symmetry="verified"))
+        problem.calls.forget_marks()
+        full = self.run_states(replace(problem, search=replace(search, symmetry=False)), max_states)
+        return self.with_totals(replace(full, notes=(*full.notes, NOT_SYMMETRIC)))
 
-    def _is_symmetric(self, question: Question) -> bool:
+    def _verify_symmetry(self, problem: Problem) -> bool:
         """Return whether causal pasts identify states, and every model call within the bound commutes with renaming.
 
         The histories engine makes all these calls, and its state space is far smaller than the global one.
         """
-        with suppress(UsageError, ModelError), question.calls.marks_apart():
+        with suppress(UsageError, ModelError), problem.calls.marks_apart():
             closure = explore_histories(
-                question.calls, question.bounds, tuple(p for p in question.properties if p == "Minimality"),
-                limits=replace(self._left(None), states=None), on_progress=self.on_progress, weight=FULL,
+                problem.calls, problem.bounds, tuple(p for p in problem.properties if p == "Minimality"),
+                limits=replace(self._remaining_limits(None), states=None), on_progress=self.on_progress, weight=FULL,
                 by_symmetry=True, shorter_within=0,
             )  # fmt: skip
-            return self._counted(closure).symmetry == "verified" and NOT_EXACT not in closure.notes
+            return self._account_for(closure).symmetry == "verified" and INEXACT_NOTE not in closure.notes
         return False
 
-    def histories(self, question: Question, shorter_within: int, most: int | None = None) -> Result:
+    def run_histories(self, problem: Problem, shorter_within: int, max_states: int | None = None) -> Result:
         """Run the histories engine, on about `max_states` local states at most if that is given."""
         started = time.monotonic()
         try:
             result = explore_histories(
-                question.calls, question.bounds, question.properties, limits=self._left(most),
-                on_progress=self.on_progress, by_symmetry=question.search.symmetry, shorter_within=shorter_within,
-                scenario=question.scenario, assume_symmetry=question.search.assume_symmetry,
+                problem.calls, problem.bounds, problem.properties, limits=self._remaining_limits(max_states),
+                on_progress=self.on_progress, by_symmetry=problem.search.symmetry, shorter_within=shorter_within,
+                scenario=problem.scenario, assume_symmetry=problem.search.assume_symmetry,
             )  # fmt: skip
-        except FailedCall:
+        except UnconfirmedCallError:
             self.seconds += time.monotonic() - started
             raise
-        return self._counted(result)
+        return self._account_for(result)
 
-    def in_all(self, result: Result) -> Result:
+    def with_totals(self, result: Result) -> Result:
         """Return the result with the total time of all searches, and with the interrupt that stopped any of them."""
         return replace(result, seconds=self.seconds, stopped=result.stopped and (self.interrupted or result.stopped))
 
-    def _counted(self, result: Result) -> Result:
+    def _account_for(self, result: Result) -> Result:
         self.seconds += result.seconds
         if is_interrupt(result.stopped):
             self.interrupted = result.stopped
         return result
 
-    def _left(self, most: int | None) -> Limits:
+    def _remaining_limits(self, max_states: int | None) -> Limits:
         if self.interrupted:  # after Ctrl-C no time is left
             return replace(self.limits, seconds=0.0)
-        return replace(self.limits, states=most or self.limits.states, spent=self.limits.spent + self.seconds)
+        return replace(self.limits, states=max_states or self.limits.states, spent=self.limits.spent + self.seconds)
 
 
-def _allows_histories(question: Question) -> bool:
+def _allows_histories(problem: Problem) -> bool:
     """Return whether histories apply, and no option or property requires global states."""
-    search, limits = question.search, question.limits or Limits()
+    search, limits = problem.search, problem.limits or Limits()
     if search.order != "bfs" or search.keep != "rows" or limits.states is not None:
         return False
-    reason = why_not(question.calls, question.bounds, question.scenario)
-    return reason is None and not any(map(is_global, question.properties))
+    reason = explain_unsupported(problem.calls, problem.bounds, problem.scenario)
+    return reason is None and not any(map(is_global, problem.properties))
 
 
-def _is_plain(question: Question) -> bool:
+def _is_simple_problem(problem: Problem) -> bool:
     """Return whether the model is direct and causal, on unordered channels, without faults or scenario."""
-    calls = question.calls
-    is_direct = calls.model.direct or (calls.program is not None and not calls.program.answers.has_own_packets)
-    is_free = calls.channel_rule == "unordered" and not any(question.bounds.faults) and question.scenario is None
+    calls = problem.calls
+    is_direct = calls.model.direct or (calls.program is not None and not calls.program.answers.sends_extra_packets)
+    is_free = calls.channel_rule == "unordered" and not any(problem.bounds.faults) and problem.scenario is None
     return is_direct and is_free and not calls.model.semantic
 
 
-def _states_then_faster(question: Question, engines: _Engines) -> Result:
+def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> Result:
     """Search the first global states. If many more remain, give the undecided properties to the faster engine."""
-    if question.scenario is None and _has_few_states(question, engines):
-        return engines.states(question)
-    most = FIRST_STATES if question.scenario else SHORT_RUNS
-    first = engines.states(question, most)
+    if problem.scenario is None and _is_small_problem(problem, engines):
+        return engines.run_states(problem)
+    max_states = INITIAL_SEARCH_STATES if problem.scenario else SHORT_SEARCH_STATES
+    first = engines.run_states(problem, max_states)
     if first.stop_reason is not StopReason.STATE_LIMIT:
         return first
     # Minimality is checked again, since its result also counts all states and packets that violate it
     found = {p.name for p in first.properties if p.verdict == "violated" and p.name != "Minimality"}
-    rest = replace(question, properties=tuple(p for p in question.properties if name_of(p) not in found))
-    if not needs_transmissions(rest.calls, rest.bounds) or _histories_win(rest, engines):
-        return _with_violations_of(first, _histories_then_states(rest, engines, SHORTEST_WITHIN))
-    question.calls.forget_marks()
-    return _with_violations_of(first, engines.states(question))
+    rest = replace(problem, properties=tuple(p for p in problem.properties if property_name(p) not in found))
+    if not needs_transmissions(rest.calls, rest.bounds) or _is_histories_faster(rest, engines):
+        return _merge_violations(first, _run_histories_then_states(rest, engines, SHORTENING_STATES))
+    problem.calls.forget_marks()
+    return _merge_violations(first, engines.run_states(problem))
 
 
-def _with_sends(question: Question, sends: int) -> Question:
-    bounds = replace(question.bounds, sends=sends)
-    return replace(question, calls=ModelCalls(question.calls.loaded, bounds), bounds=bounds)
+def _with_sends(problem: Problem, sends: int) -> Problem:
+    bounds = replace(problem.bounds, sends=sends)
+    return replace(problem, calls=ModelCalls(problem.calls.loaded, bounds), bounds=bounds)
 
 
-def _has_few_states(question: Question, engines: _Engines) -> bool:
+def _is_small_problem(problem: Problem, engines: _EngineRunner) -> bool:
     """Return whether the state count, extrapolated from one and two sends, is below `SMALL_PROBLEM_STATES`."""
-    if question.bounds.sends <= 2:
+    if problem.bounds.sends <= 2:
         return True
-    counting = replace(question, properties=())
+    counting = replace(problem, properties=())
     try:
-        one, two = (engines.states(_with_sends(counting, sends), SHORT_RUNS).distinct_states or 1 for sends in (1, 2))
+        one, two = (
+            engines.run_states(_with_sends(counting, sends), SHORT_SEARCH_STATES).distinct_states or 1
+            for sends in (1, 2)
+        )
     except ModelError:  # the state engine reports it, unless it finds its counterexamples first
         return True
-    return log(two) + log(two / one) * (question.bounds.sends - 2) < log(FEW_STATES)
+    return log(two) + log(two / one) * (problem.bounds.sends - 2) < log(SMALL_PROBLEM_STATES)
 
 
-def _histories_win(question: Question, engines: _Engines) -> bool:
+def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
     """Return whether, with fewer sends, histories prove all that holds with less effort than the state engine.
 
     Histories count a process state again for each way in which acknowledgements led to it, so either engine may win.
     """
     with suppress(ModelError, PropertyError):
-        for sends in range(2, question.bounds.sends) if question.scenario is None else ():
-            small = _with_sends(question, sends)
-            states = engines.states(small, FEW_STATES)
-            if (states.distinct_states or 0) >= TRIAL_STATES or sends + 1 == question.bounds.sends:
-                histories = engines.histories(small, shorter_within=0, most=states.distinct_states)
+        for sends in range(2, problem.bounds.sends) if problem.scenario is None else ():
+            small = _with_sends(problem, sends)
+            states = engines.run_states(small, SMALL_PROBLEM_STATES)
+            if (states.distinct_states or 0) >= TRIAL_STATES or sends + 1 == problem.bounds.sends:
+                histories = engines.run_histories(small, shorter_within=0, max_states=states.distinct_states)
                 verdicts = zip(histories.properties, states.properties, strict=True)
-                decides = all(ours.verdict != "incomplete" or theirs.verdict == "violated" for ours, theirs in verdicts)
+                decides = all(
+                    by_histories.verdict != "incomplete" or by_states.verdict == "violated"
+                    for by_histories, by_states in verdicts
+                )
                 return histories.stopped is None and decides and histories.effort < (states.distinct_states or 0)
     return False
 
 
-def _histories_then_states(question: Question, engines: _Engines, shorter_within: int) -> Result:
+def _run_histories_then_states(problem: Problem, engines: _EngineRunner, shorter_within: int) -> Result:
     """Run the histories engine, then the state engine on the properties that remain undecided."""
-    calls = question.calls
+    calls = problem.calls
     try:
-        result = engines.histories(question, shorter_within)
-    except FailedCall:
+        result = engines.run_histories(problem, shorter_within)
+    except UnconfirmedCallError:
         calls.forget_marks()
-        states = engines.states(question)
+        states = engines.run_states(problem)
         return replace(states, notes=(*states.notes, CALLED_IN_NO_RUN))
     undecided = [p.name for p in result.properties if p.verdict == "incomplete" and not p.empty]
     if result.stop_reason not in (None, StopReason.UNBOUNDED_HISTORY) or not undecided:
         return result
     calls.forget_marks()  # the histories engine may have counted calls that no run makes
     if result.stop_reason is StopReason.UNBOUNDED_HISTORY:
-        return engines.states(question)
-    left = tuple(item for item in question.properties if name_of(item) in undecided)
-    return _joined(result, engines.states(replace(question, properties=left, search=BY_STATES)))
+        return engines.run_states(problem)
+    left = tuple(item for item in problem.properties if property_name(item) in undecided)
+    return _merge_results(result, engines.run_states(replace(problem, properties=left, search=STATE_SEARCH)))
 
 
-def _with_violations_of(first: Result, later: Result) -> Result:
+def _merge_violations(first: Result, later: Result) -> Result:
     """Return `later`, adding the violations from `first` that the later search did not look for or reach."""
-    judged = {p.name: p for p in later.properties}
+    by_name = {p.name: p for p in later.properties}
     for item in first.properties:
-        if item.verdict == "violated" and (item.name not in judged or judged[item.name].verdict != "violated"):
-            judged[item.name] = item
-    return replace(later, properties=tuple(judged[p.name] for p in first.properties))
+        if item.verdict == "violated" and (item.name not in by_name or by_name[item.name].verdict != "violated"):
+            by_name[item.name] = item
+    return replace(later, properties=tuple(by_name[p.name] for p in first.properties))
 
 
-def _joined(histories: Result, states: Result) -> Result:
+def _merge_results(histories: Result, states: Result) -> Result:
     """Merge the results of both engines. The state engine's verdict wins where it has one."""
-    judged = {p.name: p for p in states.properties}
-    properties = tuple(judged.get(p.name, p) for p in histories.properties)
+    by_name = {p.name: p for p in states.properties}
+    properties = tuple(by_name.get(p.name, p) for p in histories.properties)
     return replace(
         histories,
         properties=properties,
@@ -293,5 +301,5 @@ def _joined(histories: Result, states: Result) -> Result:
         depth=states.depth,
         peak_memory_bytes=states.peak_memory_bytes,
         labels=states.labels,
-        notes=(*histories.notes, f"{', '.join(judged)}: judged on global states (engine states)"),
+        notes=(*histories.notes, f"{', '.join(by_name)}: judged on global states (engine states)"),
     )

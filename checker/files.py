@@ -8,31 +8,31 @@ import tempfile
 from pathlib import Path
 
 from .errors import EnvironmentProblem, UsageError
-from .progress import size_text
+from .progress import format_bytes
 
-WINDOWS_BYTES = "precede-windows-1252"
+CP1252_FALLBACK = "precede-windows-1252"
 """The name of a codec error handler that reads invalid bytes as Windows-1252, which Excel writes."""
 
 
-def _as_windows(error: UnicodeError) -> tuple[str, int]:
+def _decode_as_cp1252(error: UnicodeError) -> tuple[str, int]:
     assert isinstance(error, UnicodeDecodeError)
     return error.object[error.start : error.end].decode("cp1252", "replace"), error.end
 
 
-codecs.register_error(WINDOWS_BYTES, _as_windows)
+codecs.register_error(CP1252_FALLBACK, _decode_as_cp1252)
 
 
-def encoding_of(head: bytes) -> str:
+def detect_encoding(head: bytes) -> str:
     """Detect the encoding from the first bytes of a file: UTF-8, or UTF-16 or UTF-32 as PowerShell writes them."""
     if head.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
         return "utf-32"
     if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return "utf-16"
-    zeros = [place for place, byte in enumerate(head[:4]) if not byte]
+    zeros = [index for index, byte in enumerate(head[:4]) if not byte]
     return "utf-16-le" if zeros == [1, 3] else "utf-16-be" if zeros == [0, 2] else "utf-8-sig"
 
 
-def probe(path: Path, option: str) -> None:
+def require_writable(path: Path, option: str) -> None:
     """Check that `path` can be written, without changing it, so that a long run does not lose its result.
 
     Raises EnvironmentProblem or UsageError with one line that names `option`.
@@ -50,34 +50,34 @@ def probe(path: Path, option: str) -> None:
         raise EnvironmentProblem(f"{option} {path}: cannot be written: {error.strerror}") from None
 
 
-def read_bytes(path: Path, what: str, largest: int) -> bytes:
+def read_bytes(path: Path, description: str, max_bytes: int) -> bytes:
     """Read a file of at most `max_bytes` bytes. `description`, such as "trace", names the file in errors.
 
     Raises EnvironmentProblem if the file is missing, unreadable or too large.
     """
     try:
         if not path.exists():
-            raise EnvironmentProblem(f"{path}: no such {what} file")
+            raise EnvironmentProblem(f"{path}: no such {description} file")
         if not path.is_file():
-            raise EnvironmentProblem(f"{path}: not a regular file; name a {what} file")
+            raise EnvironmentProblem(f"{path}: not a regular file; name a {description} file")
         with path.open("rb") as file:
-            data = file.read(largest + 1)
+            data = file.read(max_bytes + 1)
     except OSError as error:
         raise EnvironmentProblem(f"{path}: cannot be read: {error.strerror}") from None
     except ValueError:
         raise EnvironmentProblem(f"{str(path)!r}: not a file name") from None
-    if len(data) > largest:
-        raise EnvironmentProblem(f"{path}: larger than {size_text(largest)}, the limit for a {what}")
+    if len(data) > max_bytes:
+        raise EnvironmentProblem(f"{path}: larger than {format_bytes(max_bytes)}, the limit for a {description}")
     return data
 
 
-def read_text(path: Path, what: str, largest: int) -> str:
+def read_text(path: Path, description: str, max_bytes: int) -> str:
     """Read a file like `read_bytes`, decode it using `detect_encoding`, and convert line ends to line feeds."""
-    data = read_bytes(path, what, largest)
-    return data.decode(encoding_of(data), WINDOWS_BYTES).replace("\r\n", "\n").replace("\r", "\n")
+    data = read_bytes(path, description, max_bytes)
+    return data.decode(detect_encoding(data), CP1252_FALLBACK).replace("\r\n", "\n").replace("\r", "\n")
 
 
-def spreadsheet_text(text: str) -> str:
+def escape_csv_formula(text: str) -> str:
     """Prefix a CSV cell with an apostrophe if a spreadsheet would interpret it as a formula."""
     return f"'{text}" if text.lstrip().startswith(("=", "+", "-", "@")) or text.startswith(("\t", "\r")) else text
 

@@ -26,10 +26,10 @@ Value = TypeVar("Value")
 MAX_CACHED = 1 << 10
 """The cache of canonical forms is emptied when it has this many entries."""
 
-ATOMS = frozenset({int, str, bytes, NoneType})
+ATOMIC_TYPES = frozenset({int, str, bytes, NoneType})
 """The types whose values are their own canonical form."""
 
-_PLAIN = ATOMS | {tuple, frozenset}
+_PLAIN = ATOMIC_TYPES | {tuple, frozenset}
 _sets_or_plain = set(_PLAIN)
 _all_plain, _all_sets_or_plain = _PLAIN.issuperset, _sets_or_plain.issuperset
 
@@ -40,9 +40,13 @@ class Shape:
     __slots__ = ("build", "is_mutable", "kind", "split")
 
     def __init__(
-        self, kind: type, split: Callable[[Any], Sequence[Any]], build: Callable[[Any], Any], is_mutable: bool = False
+        self,
+        value_type: type,
+        split: Callable[[Any], Sequence[Any]],
+        build: Callable[[Any], Any],
+        is_mutable: bool = False,
     ) -> None:
-        self.kind, self.split, self.build, self.is_mutable = kind, split, build, is_mutable
+        self.kind, self.split, self.build, self.is_mutable = value_type, split, build, is_mutable
 
     def __repr__(self) -> str:
         return f"<{self.kind.__qualname__}>"
@@ -55,29 +59,29 @@ def freeze(value: Any) -> Hashable:
     `cached_property`. Floats count by their bits. Classes, functions and enum members stand for themselves. The form
     is a tree: it does not record that two parts are one object. Raises RecursionError for a cyclic value.
     """
-    global _mutable_met
-    kind = type(value)
-    if kind in ATOMS:
+    global _mutable_count
+    value_type = type(value)
+    if value_type in ATOMIC_TYPES:
         return value  # type: ignore[no-any-return]
-    if kind is bool:
+    if value_type is bool:
         return _TRUE if value else _FALSE
     address = id(value)
-    cached = _forms.get(address)
+    cached = _form_cache.get(address)
     if cached is not None:
         return cached[0]
-    met = _mutable_met
-    if kind is tuple or kind is frozenset:
+    mutable_before = _mutable_count
+    if value_type is tuple or value_type is frozenset:
         shape, parts = None, value
     else:
-        shape = _shapes.get(kind) or shape_of(kind)
+        shape = _shapes.get(value_type) or shape_of(value_type)
         if shape is _REFERENCE:
             return shape, _Reference(value)
         if shape is _OPAQUE:
             return shape, value
         if shape is _SET:
-            kind, shape, parts = frozenset, None, frozenset(value)
+            value_type, shape, parts = frozenset, None, frozenset(value)
         else:
-            _mutable_met += shape.is_mutable
+            _mutable_count += shape.is_mutable
             parts = shape.split(value)
     level = parts
     # Most values are their own form; this finds out with one pass in C per level.
@@ -87,16 +91,16 @@ def freeze(value: Any) -> Hashable:
             form = parts
             break
     else:
-        form = tuple([part if type(part) in ATOMS else freeze(part) for part in parts])
-        if kind is frozenset:
+        form = tuple([part if type(part) in ATOMIC_TYPES else freeze(part) for part in parts])
+        if value_type is frozenset:
             items = frozenset(form)
-            form = items if len(items) == len(form) else (_BAG, frozenset(Counter(form).items()))
+            form = items if len(items) == len(form) else (_MULTISET, frozenset(Counter(form).items()))
     if shape is not None:
         form = (shape, *form)
-    if met == _mutable_met:
-        if len(_forms) >= MAX_CACHED:
-            _forms.clear()
-        _forms[address] = form, value
+    if mutable_before == _mutable_count:
+        if len(_form_cache) >= MAX_CACHED:
+            _form_cache.clear()
+        _form_cache[address] = form, value
     return form  # type: ignore[no-any-return]
 
 
@@ -107,17 +111,17 @@ def _plain_sets(parts: Iterable[Any]) -> list[Any]:
 
 def thaw(form: Any) -> Any:
     """Build a value whose canonical form is `form`. Its lists, dicts, sets and objects are new."""
-    if type(form) in ATOMS:
+    if type(form) in ATOMIC_TYPES:
         return form
     if isinstance(form, frozenset):
         return frozenset(map(thaw, form))
     if not form or type(form[0]) is not Shape:
         return tuple(map(thaw, form))
     shape, *parts = form
-    return shape.build(parts if shape in (_REFERENCE, _OPAQUE, _BAG) else [thaw(part) for part in parts])
+    return shape.build(parts if shape in (_REFERENCE, _OPAQUE, _MULTISET) else [thaw(part) for part in parts])
 
 
-def identical(first: Any, second: Any) -> bool:
+def is_identical(first: Any, second: Any) -> bool:
     """Return whether two values have the same types and structure."""
     if first is second:
         return True
@@ -125,11 +129,11 @@ def identical(first: Any, second: Any) -> bool:
     if kind is type(second) and (kind is tuple or ((shape := _shapes.get(kind)) and shape.split is _items)):
         firsts, seconds = _items(first), _items(second)
         if not _all_plain(map(type, firsts)):  # item by item, which skips shared items and builds no form for the whole
-            return len(firsts) == len(seconds) and all(map(identical, firsts, seconds))
+            return len(firsts) == len(seconds) and all(map(is_identical, firsts, seconds))
     return freeze(first) == freeze(second)
 
 
-def distinct(values: Iterable[Value]) -> tuple[Value, ...]:
+def deduplicate(values: Iterable[Value]) -> tuple[Value, ...]:
     """Return the first of each group of identical values, in their order."""
     found: dict[Hashable, Value] = {}
     for value in values:
@@ -137,22 +141,22 @@ def distinct(values: Iterable[Value]) -> tuple[Value, ...]:
     return tuple(found.values())
 
 
-def identified_by_equality(kind: type[Value]) -> type[Value]:
+def identified_by_equality(cls: type[Value]) -> type[Value]:
     """Declare that `==` is the identity of a class of the checker, so that `freeze` does not look inside."""
-    _shapes[kind] = _OPAQUE
-    return kind
+    _shapes[cls] = _OPAQUE
+    return cls
 
 
-def identified_as_frozenset(kind: type[Value]) -> type[Value]:
+def identified_as_frozenset(cls: type[Value]) -> type[Value]:
     """Declare that a subclass of frozenset, with which the checker tests models, stands for a plain frozenset."""
-    _shapes[kind] = _SET
-    _sets_or_plain.add(kind)
-    return kind
+    _shapes[cls] = _SET
+    _sets_or_plain.add(cls)
+    return cls
 
 
-def shape_of(kind: type) -> Shape:
+def shape_of(cls: type) -> Shape:
     """Return the shape of a class other than tuple, frozenset and the `ATOMIC_TYPES`."""
-    return _shapes.get(kind) or _shapes.setdefault(kind, _derive_shape(kind))
+    return _shapes.get(cls) or _shapes.setdefault(cls, _derive_shape(cls))
 
 
 def is_library_value(kind: type) -> bool:
@@ -164,9 +168,9 @@ def is_library_value(kind: type) -> bool:
     return is_library and any("__reduce__" in vars(base) for base in kind.__mro__[:-1])
 
 
-def slots_of(kind: type) -> dict[str, Any]:
+def slots_of(cls: type) -> dict[str, Any]:
     """Return the descriptors of the slots of a class and its bases, by name."""
-    members = (item for base in reversed(kind.__mro__) if "__slots__" in vars(base) for item in vars(base).items())
+    members = (item for base in reversed(cls.__mro__) if "__slots__" in vars(base) for item in vars(base).items())
     return {name: member for name, member in members if isinstance(member, MemberDescriptorType)}
 
 
@@ -198,26 +202,28 @@ class _Opaque:
         return hash(self.target) if isinstance(self.target, Hashable) else 0
 
 
-def _derive_shape(kind: type) -> Shape:
-    if kind is object or issubclass(kind, Enum | type | FunctionType | ModuleType):
+def _derive_shape(value_type: type) -> Shape:
+    if value_type is object or issubclass(value_type, Enum | type | FunctionType | ModuleType):
         return _REFERENCE
-    base: Any = next(base for base in kind.__mro__ if base in _CONTENTS or _is_extension(base))
-    if base not in _CONTENTS or (base is object and is_library_value(kind)):
-        return Shape(kind, _reduce, _rebuild, is_mutable=True)
-    contents, arguments = _CONTENTS[base]
+    base: Any = next(base for base in value_type.__mro__ if base in _BUILTIN_CONVERTERS or _is_extension_type(base))
+    if base not in _BUILTIN_CONVERTERS or (base is object and is_library_value(value_type)):
+        return Shape(value_type, _reduce, _rebuild, is_mutable=True)
+    contents, arguments = _BUILTIN_CONVERTERS[base]
     is_mutable = base.__hash__ is None
 
     def create(parts: Sequence[Any]) -> Any:
         if not is_mutable:
-            return base.__new__(kind, *arguments(parts))
-        value = base.__new__(kind)
+            return base.__new__(value_type, *arguments(parts))
+        value = base.__new__(value_type)
         base.__init__(value, *arguments(parts))
         return value
 
-    slots, has_dict = slots_of(kind), bool(kind.__dictoffset__)
+    slots, has_dict = slots_of(value_type), bool(value_type.__dictoffset__)
     if not slots and not has_dict:
-        return Shape(kind, contents, create, is_mutable)
-    cached = {name for cls in kind.__mro__ for name, member in vars(cls).items() if isinstance(member, cached_property)}
+        return Shape(value_type, contents, create, is_mutable)
+    cached = {
+        name for cls in value_type.__mro__ for name, member in vars(cls).items() if isinstance(member, cached_property)
+    }
 
     def split(value: Any) -> Sequence[Any]:
         attributes = value.__dict__ if has_dict else {}
@@ -237,13 +243,13 @@ def _derive_shape(kind: type) -> Shape:
                 vars(value)[name] = part
         return value
 
-    return Shape(kind, split, build, is_mutable=True)
+    return Shape(value_type, split, build, is_mutable=True)
 
 
-def _is_extension(kind: type) -> bool:
+def _is_extension_type(cls: type) -> bool:
     """Return whether a class is written in C, so that attributes may not be all of its contents."""
-    is_native = kind.__flags__ & _IMMUTABLE_TYPE or isinstance(vars(kind).get("__new__"), BuiltinFunctionType)
-    return bool(is_native) and kind.__basicsize__ > object.__basicsize__
+    is_native = cls.__flags__ & _IMMUTABLE_TYPE or isinstance(vars(cls).get("__new__"), BuiltinFunctionType)
+    return bool(is_native) and cls.__basicsize__ > object.__basicsize__
 
 
 def _reduce(value: Any) -> Sequence[Any]:
@@ -274,7 +280,7 @@ def _pairs(parts: Sequence[Any]) -> Iterable[tuple[Any, Any]]:
 _IMMUTABLE_TYPE = 1 << 8
 _flatten = chain.from_iterable
 _items: Callable[[Any], tuple[Any, ...]] = ().__add__
-_CONTENTS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[Any], Sequence[Any]]]] = {
+_BUILTIN_CONVERTERS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[Any], Sequence[Any]]]] = {
     object: (lambda value: (), tuple),
     bool: (lambda value: (int(value),), tuple),
     int: (lambda value: (int.__int__(value),), tuple),
@@ -301,13 +307,13 @@ _CONTENTS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[Any], Sequ
 _REFERENCE = Shape(_Reference, lambda value: (), lambda parts: parts[0].target)
 _OPAQUE = Shape(_Opaque, lambda value: (), lambda parts: parts[0])
 _SET = Shape(frozenset, lambda value: (frozenset(value),), lambda parts: parts[0])
-_BAG = Shape(Counter, tuple, lambda parts: frozenset(thaw(form) for form, count in parts[0] for _ in range(count)))
+_MULTISET = Shape(Counter, tuple, lambda parts: frozenset(thaw(form) for form, count in parts[0] for _ in range(count)))
 """The shape of a set with several identical items that `==` tells apart, such as two NaNs."""
 
 _shapes: dict[type, Shape] = {_Opaque: _OPAQUE}
 _FALSE, _TRUE = (shape_of(bool), 0), (shape_of(bool), 1)
 
-_forms: dict[int, tuple[Hashable, Any]] = {}
+_form_cache: dict[int, tuple[Hashable, Any]] = {}
 """The forms of recent deeply immutable values, by address. An entry holds its value, so the address stays taken."""
-_mutable_met = 0
+_mutable_count = 0
 """Counts the mutable objects frozen so far. A value is deeply immutable if freezing it leaves the count unchanged."""

@@ -22,7 +22,7 @@ NAME_ONLY = -2
 _CLASS_PREFIX = "Message_"
 
 
-class _Tagged(Message):
+class _TaggedMessage(Message):
     __slots__ = ()
     tag: ClassVar[int]
 
@@ -34,7 +34,7 @@ class _Tagged(Message):
 @cache
 def _tagged_class(tag: int) -> type[Message]:
     members = {"__slots__": (), "__module__": __name__, "__qualname__": f"{_CLASS_PREFIX}{tag}", "tag": tag}
-    return type("Message", (_Tagged,), members)
+    return type("Message", (_TaggedMessage,), members)
 
 
 def __getattr__(name: str) -> type[Message]:
@@ -51,19 +51,19 @@ def tag_message(message: Message, tag: int) -> Message:
 
 def tag_of(message: Message) -> int:
     """Return the incarnation of a message, UNTAGGED or NAME_ONLY."""
-    return message.tag if isinstance(message, _Tagged) else UNTAGGED
+    return message.tag if isinstance(message, _TaggedMessage) else UNTAGGED
 
 
 def holds_tagged_message(value: Any) -> bool:
     """Return whether nested tuples, frozensets and dataclasses hold a tagged message."""
     if is_dataclass(value) and not isinstance(value, type | Model):
         value = tuple(getattr(value, field.name, None) for field in fields(value))
-    return isinstance(value, _Tagged) or (
+    return isinstance(value, _TaggedMessage) or (
         isinstance(value, tuple | frozenset) and any(map(holds_tagged_message, value))
     )
 
 
-def can_mean(message: Message, sent: Sent, process: int) -> bool:
+def can_refer_to(message: Message, sent: Sent, process: int) -> bool:
     """Return whether `message`, in a step that the model returns at `process`, can refer to the send `sent`."""
     sender, number, dests = sent.message
     if message[:2] != (sender, number - sent.earlier):

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from importlib import import_module
 
-PAGE = "precede.checker.page.notebook"
+VIEWER_MODULE = "precede.checker.page.notebook"
 
 
-def shown(function: str, value: object) -> str:
+def render_html(function: str, value: object) -> str:
     """Call the viewer's function named `function` on a result or a trace, and return the HTML."""
-    return str(getattr(import_module(PAGE), function)(value))
+    return str(getattr(import_module(VIEWER_MODULE), function)(value))

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 
-def processors() -> int:
+def cpu_count() -> int:
     """Return the number of processors that this process may use."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
@@ -43,7 +43,7 @@ def hold_while_forking(held: threading.RLock) -> None:
         os.register_at_fork(before=held.acquire, after_in_parent=held.release, after_in_child=held.release)
 
 
-def signals(*names: str) -> tuple[signal.Signals, ...]:
+def available_signals(*names: str) -> tuple[signal.Signals, ...]:
     """Return those of the named signals, such as "SIGHUP", that this system has."""
     return tuple(getattr(signal, name) for name in names if hasattr(signal, name))
 
@@ -56,17 +56,17 @@ def set_alarm(seconds: float) -> float:
     return signal.setitimer(signal.ITIMER_REAL, seconds)[0] if hasattr(signal, "setitimer") else 0.0
 
 
-def alarm_is_set() -> bool:
+def is_alarm_set() -> bool:
     """Return whether a SIGALRM is scheduled."""
     return hasattr(signal, "getitimer") and signal.getitimer(signal.ITIMER_REAL)[0] > 0
 
 
-def limit_memory(most_bytes: int) -> None:
+def limit_memory(max_bytes: int) -> None:
     """Limit the address space of this process, if the system allows it."""
     with suppress(ImportError, ValueError, OSError):
         import resource
 
-        resource.setrlimit(resource.RLIMIT_AS, (most_bytes, most_bytes))
+        resource.setrlimit(resource.RLIMIT_AS, (max_bytes, max_bytes))
 
 
 def reuse_freed_memory() -> None:
@@ -91,7 +91,7 @@ def peak_memory() -> int:
 
             return int(psutil.Process().memory_info().peak_wset)
         return current_memory()
-    return _bytes_of(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
+    return _max_rss_to_bytes(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
 
 
 def current_memory(process: int | None = None) -> int:
@@ -132,7 +132,7 @@ def run_measured(command: Sequence[str], **options: Any) -> Usage:
     try:
         peak = wait_measuring_memory(child)
     except BaseException:
-        (kill_group if options.get("start_new_session") else subprocess.Popen.kill)(child)
+        (kill_process_group if options.get("start_new_session") else subprocess.Popen.kill)(child)
         child.wait()
         raise
     return Usage(child.returncode, time.perf_counter() - started, peak)
@@ -143,7 +143,7 @@ def wait_measuring_memory(child: subprocess.Popen[Any]) -> int:
     if hasattr(os, "wait4"):
         _, status, usage = os.wait4(child.pid, 0)
         child.returncode = os.waitstatus_to_exitcode(status)
-        return _bytes_of(usage.ru_maxrss)
+        return _max_rss_to_bytes(usage.ru_maxrss)
     peak = 0
     while child.returncode is None:
         peak = max(peak, current_memory(child.pid))
@@ -152,11 +152,11 @@ def wait_measuring_memory(child: subprocess.Popen[Any]) -> int:
     return peak
 
 
-def _bytes_of(max_rss: int) -> int:
+def _max_rss_to_bytes(max_rss: int) -> int:
     return max_rss if sys.platform == "darwin" else max_rss * 1024
 
 
-def kill_group(child: subprocess.Popen[Any]) -> None:
+def kill_process_group(child: subprocess.Popen[Any]) -> None:
     """Kill a child that is a session leader, with its descendants; without process groups, only the child."""
     with suppress(ProcessLookupError, PermissionError):
         if hasattr(os, "killpg"):
@@ -165,7 +165,7 @@ def kill_group(child: subprocess.Popen[Any]) -> None:
             child.kill()
 
 
-def lock(descriptor: int) -> None:
+def lock_file(descriptor: int) -> None:
     """Lock an open file until it is closed. Raises BlockingIOError at once if another process holds the lock."""
     if sys.platform == "win32":
         import msvcrt
@@ -181,7 +181,7 @@ def lock(descriptor: int) -> None:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
-def never_block(pipe: int) -> None:
+def set_nonblocking(pipe: int) -> None:
     """Make a pipe non-blocking. Raises OSError on Windows before Python 3.12."""
     if not hasattr(os, "set_blocking"):
         raise OSError("talking to a program needs Python 3.12 or newer on this system")

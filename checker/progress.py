@@ -35,13 +35,13 @@ class Progress:
     engine: str = ""
 
 
-def progress_text(progress: Progress) -> str:
+def format_progress(progress: Progress) -> str:
     """Format states, transitions, frontier, depth, rate and memory in one line. Random walks count no states."""
     counted, unit = (progress.states, "") if progress.states else (progress.transitions, " transitions")
     rate = counted / progress.seconds if progress.seconds > 0 else 0
     return (
         f"{progress.states:,} states, {progress.transitions:,} transitions, frontier {progress.frontier:,}, "
-        f"depth {progress.depth}, {rate:,.0f}{unit}/s, {size_text(progress.memory_bytes)}"
+        f"depth {progress.depth}, {rate:,.0f}{unit}/s, {format_bytes(progress.memory_bytes)}"
     )
 
 
@@ -56,7 +56,7 @@ def join_with_and(names: Sequence[str]) -> str:
     return f"{', '.join(others)} and {last}" if others else last
 
 
-def size_text(size: int) -> str:
+def format_bytes(size: int) -> str:
     """Format a number of bytes in KiB, MiB or GiB."""
     if size < 2**20:
         return f"{size / 2**10:.0f} KiB"
@@ -68,7 +68,7 @@ class ProgressLine:
 
     def __init__(self, stream: TextIO | None = None) -> None:
         self._stream = stream or sys.stderr
-        self._shown = self._stream.isatty() and os.environ.get("TERM") != "dumb"
+        self._enabled = self._stream.isatty() and os.environ.get("TERM") != "dumb"
         self._last = 0.0
 
     def __enter__(self) -> ProgressLine:
@@ -77,24 +77,24 @@ class ProgressLine:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if self._shown and self._last:
+        if self._enabled and self._last:
             self._stream.write(CLEAR)
             self._stream.flush()
 
     def __call__(self, progress: Progress) -> None:
         """Show the statistics of a search."""
-        self.text(progress_text(progress))
+        self.update(format_progress(progress))
 
-    def say(self, text: str) -> None:
+    def log(self, text: str) -> None:
         """Print a permanent line, also in pipes and files. Write errors are ignored, so that the search continues."""
         with suppress(OSError):
-            self._stream.write(f"{CLEAR if self._shown else ''}precede: {text}\n")
+            self._stream.write(f"{CLEAR if self._enabled else ''}precede: {text}\n")
             self._stream.flush()
 
-    def text(self, text: str) -> None:
+    def update(self, text: str) -> None:
         """Replace the progress line by `text`, at most ten times a second."""
         now = time.monotonic()
-        if not self._shown or now - self._last < REFRESH_SECONDS:
+        if not self._enabled or now - self._last < REFRESH_SECONDS:
             return
         self._last = now
         width = shutil.get_terminal_size().columns
@@ -104,4 +104,4 @@ class ProgressLine:
 
 def text_callback(line: ProgressLine | None) -> Callable[[str], None]:
     """Return the function that shows a string on `line`; without a line, one that does nothing."""
-    return (lambda text: None) if line is None else line.text
+    return (lambda text: None) if line is None else line.update

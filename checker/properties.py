@@ -19,20 +19,28 @@ from precede.models import Model, Packet, Signal
 from precede.models.catalog import CATALOG
 
 from .calls.set_order import DEPENDS_ON_ORDER, REBUILT, REVERSED, UNCHANGED, SetOrder, orders_to_try
-from .calls.values import a
+from .calls.values import type_with_article
 from .errors import PropertyError, SpecificationError, UsageError
-from .loading.user_code import calls_user_code, line_in, listed, one_line, prints_to_stderr, raise_if_stop, run_file
+from .loading.user_code import (
+    calls_user_code,
+    error_line,
+    format_exception,
+    format_names,
+    raise_if_stop,
+    redirect_stdout_to_stderr,
+    run_file,
+)
 from .programs import Body, Node, Program
 
-BUILT_IN = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
+LOCAL_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 """The built-in properties that every engine can check."""
-ACROSS = ("TotalOrder", "Agreement", "SendProgress")
+GLOBAL_PROPERTIES = ("TotalOrder", "Agreement", "SendProgress")
 """The built-in properties about all processes together. Only the state engine and single runs check them."""
-NAMES = (*BUILT_IN, *ACROSS)
+BUILT_IN_PROPERTIES = (*LOCAL_PROPERTIES, *GLOBAL_PROPERTIES)
 LIVENESS = ("Delivery", "Agreement", "SendProgress")
 """The properties that a quiescent state or a fair cycle violates."""
 
-KINDS = {
+PARAMETERS_BY_KIND = {
     "state": ("model", "process", "state", "past"),
     "packet": ("model", "packet", "past"),
     "step": ("model", "process", "before", "event", "after", "past"),
@@ -61,17 +69,17 @@ class UserProperty:
     """The unwrapped function, which `precede prove` executes symbolically."""
 
 
-def name_of(item: str | UserProperty) -> str:
+def property_name(item: str | UserProperty) -> str:
     """Return the name of a built-in or user-defined property."""
     return item if isinstance(item, str) else item.name
 
 
 def is_global(item: str | UserProperty) -> bool:
     """Return whether a property is about all processes together."""
-    return item in ACROSS if isinstance(item, str) else item.kind == "global"
+    return item in GLOBAL_PROPERTIES if isinstance(item, str) else item.kind == "global"
 
 
-def reads_order(item: str | UserProperty) -> bool:
+def depends_on_delivery_order(item: str | UserProperty) -> bool:
     """Return whether a property distinguishes states that differ only in the order of a process's deliveries."""
     return item == "TotalOrder" if isinstance(item, str) else "deliveries" in item.needs
 
@@ -81,12 +89,12 @@ def require_local(properties: Sequence[str | UserProperty], who: str) -> None:
     for item in filter(is_global, properties):
         why = "needs global states" if item == "SendProgress" else "compares processes"
         raise UsageError(
-            f"{who} cannot judge {name_of(item)}, which {why}: plain `precede check` can; or "
+            f"{who} cannot judge {property_name(item)}, which {why}: plain `precede check` can; or "
             "name other properties with --property"
         )
 
 
-def with_statement(name: str, explanation: str) -> str:
+def add_claim_statement(name: str, explanation: str) -> str:
     """Return the explanation of a violation, with the claim's statement appended if the property is a claim."""
     if explanation != f"{name} does not hold":
         return explanation
@@ -95,7 +103,7 @@ def with_statement(name: str, explanation: str) -> str:
     return f'{explanation} ("{CLAIMS[name].statement}")' if name in CLAIMS else explanation
 
 
-def _claimed(spec: str, name: str | None) -> UserProperty | None:
+def _find_claim(spec: str, name: str | None) -> UserProperty | None:
     """Return the paper's claim with the id `spec` as a property; None if there is none."""
     from .claims import CLAIMS
 
@@ -104,11 +112,11 @@ def _claimed(spec: str, name: str | None) -> UserProperty | None:
         return None
     if name in CATALOG and name not in claim.models:
         raise UsageError(f"--property {spec}: {claim.id} is a claim about {', '.join(claim.models)}, not about {name}")
-    kind, needs = _kind(claim.id, claim.judge)
-    return UserProperty(claim.id, kind, needs, _guarded(claim.id, claim.judge), function=claim.judge)
+    kind, needs = _infer_kind(claim.id, claim.judge)
+    return UserProperty(claim.id, kind, needs, _wrap_with_error_checks(claim.id, claim.judge), function=claim.judge)
 
 
-AT_RISK = ("Delivery", "Integrity")
+FAULT_PROPERTIES = ("Delivery", "Integrity")
 """The properties that faults endanger in any algorithm. With faults they are checked by default."""
 
 
@@ -127,15 +135,15 @@ def select_properties(
     UsageError (no such property) or SpecificationError (the object cannot be a property).
     """
     if not specs:
-        return tuple(dict.fromkeys((*_claims(model), *(AT_RISK if faulty else ()))))
-    named = {spec: _claimed(spec, name) or _select(spec) for spec in specs if isinstance(spec, str)}
+        return tuple(dict.fromkeys((*_claimed_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
+    named = {spec: _find_claim(spec, name) or _resolve_property(spec) for spec in specs if isinstance(spec, str)}
     found: dict[str, str | UserProperty] = {}
     for spec in specs:
         others = (*beside, *named.values(), *found.values())
-        item = named[spec] if isinstance(spec, str) else _name_function(spec, others)
-        found.setdefault(name_of(item), item)
+        item = named[spec] if isinstance(spec, str) else _property_with_unique_name(spec, others)
+        found.setdefault(property_name(item), item)
     chosen = tuple(found.values())
-    return tuple(map(_for_program, chosen)) if isinstance(model, Program) else chosen
+    return tuple(map(_adapt_to_program, chosen)) if isinstance(model, Program) else chosen
 
 
 def unwrap_partial(function: Any) -> tuple[Any, tuple[Any, ...], dict[str, Any]]:
@@ -146,7 +154,7 @@ def unwrap_partial(function: Any) -> tuple[Any, tuple[Any, ...], dict[str, Any]]
     return inner, (*args, *function.args), keywords | function.keywords
 
 
-def _name_function(function: Callable[..., bool], others: Sequence[str | UserProperty]) -> UserProperty:
+def _property_with_unique_name(function: Callable[..., bool], others: Sequence[str | UserProperty]) -> UserProperty:
     """Return a function as a property, under a name that no other property has."""
     from .claims import CLAIMS
 
@@ -155,22 +163,24 @@ def _name_function(function: Callable[..., bool], others: Sequence[str | UserPro
             return other
     inner = unwrap_partial(function)[0]
     base = str(getattr(function, "__name__", getattr(inner, "__name__", type(inner).__name__)))
-    taken = {*NAMES, *CLAIMS, *map(name_of, others)}
+    taken = {*BUILT_IN_PROPERTIES, *CLAIMS, *map(property_name, others)}
     names = (base if number == 1 else f"{base}#{number}" for number in count(1))
-    return _own(next(name for name in names if name not in taken), base, function)
+    return _make_user_property(next(name for name in names if name not in taken), base, function)
 
 
-def _for_program(item: str | UserProperty) -> str | UserProperty:
+def _adapt_to_program(item: str | UserProperty) -> str | UserProperty:
     """Wrap a property so that it receives a program's states and packet bodies as decoded JSON."""
     if isinstance(item, str):
         return item
     if item.words is None:
         raise UsageError(f"--property {item.name} is a claim about a built-in model, not about a program")
-    judge = item.judge
-    return replace(item, judge=lambda **values: judge(**{name: as_given(value) for name, value in values.items()}))
+    evaluate = item.judge
+    return replace(
+        item, judge=lambda **values: evaluate(**{name: decode_program_value(value) for name, value in values.items()})
+    )
 
 
-def as_given(value: Any) -> Any:
+def decode_program_value(value: Any) -> Any:
     """Return a value as a property function receives it: a program's `state` or packet body is decoded from JSON.
 
     Raises PropertyError for a state that the program did not report.
@@ -184,37 +194,39 @@ def as_given(value: Any) -> Any:
         return json.loads(value.reply.state)
     if isinstance(value, Packet | Signal) and isinstance(value.control, Body):
         return value._replace(control=value.control.shown())
-    return tuple(map(as_given, value)) if type(value) is tuple else value
+    return tuple(map(decode_program_value, value)) if type(value) is tuple else value
 
 
-def _claims(model: Model) -> tuple[str, ...]:
+def _claimed_properties(model: Model) -> tuple[str, ...]:
     claims = type(model).claims
     name = type(model).__name__
     if not isinstance(claims, tuple) or not claims:
         raise SpecificationError(
             f"{name}.claims is {claims!r}: give a tuple of names, such as ('CausalOrder', 'Delivery')"
         )
-    unknown = [claim for claim in claims if claim not in NAMES]
+    unknown = [claim for claim in claims if claim not in BUILT_IN_PROPERTIES]
     if unknown:
-        raise SpecificationError(f"{name}.claims names {unknown[0]!r}: the properties are {', '.join(NAMES)}")
+        raise SpecificationError(
+            f"{name}.claims names {unknown[0]!r}: the properties are {', '.join(BUILT_IN_PROPERTIES)}"
+        )
     return claims
 
 
-def _select(spec: str) -> str | UserProperty:
-    if spec in NAMES:
+def _resolve_property(spec: str) -> str | UserProperty:
+    if spec in BUILT_IN_PROPERTIES:
         return spec
     if ":" in spec or spec.endswith(".py"):
         path, _, name = spec.rpartition(":") if ":" in spec else (spec, "", "")
-        return _load(spec, path, name)
-    near = get_close_matches(spec.lower(), [name.lower() for name in NAMES], 1, 0.5)
-    names = [name for name in NAMES if name.lower() in near]
-    hint = f"did you mean {names[0]}?" if names else f"choose one of {', '.join(NAMES)}."
+        return _load_from_file(spec, path, name)
+    near = get_close_matches(spec.lower(), [name.lower() for name in BUILT_IN_PROPERTIES], 1, 0.5)
+    names = [name for name in BUILT_IN_PROPERTIES if name.lower() in near]
+    hint = f"did you mean {names[0]}?" if names else f"choose one of {', '.join(BUILT_IN_PROPERTIES)}."
     raise UsageError(
         f"no property is called {spec!r}: {hint} A property of your own is given as path/to/file.py:function"
     )
 
 
-def _load(spec: str, path: str, name: str) -> UserProperty:
+def _load_from_file(spec: str, path: str, name: str) -> UserProperty:
     module = run_file(Path(path)).module
     functions = [n for n, v in vars(module).items() if inspect.isfunction(v) and v.__module__ == module.__name__]
     function = getattr(module, name, None) if name else None
@@ -222,20 +234,25 @@ def _load(spec: str, path: str, name: str) -> UserProperty:
         near = get_close_matches(name, functions, 1, 0.5)
         hint = f" Did you mean {near[0]}?" if near else ""
         missing = f"{path} has no function {name!r}; its functions" if name else f"{path}: which function? It has"
-        raise UsageError(f"{missing}: {listed(functions)}.{hint}")
-    return _own(spec, f"{path}: {name}", function)
+        raise UsageError(f"{missing}: {format_names(functions)}.{hint}")
+    return _make_user_property(spec, f"{path}: {name}", function)
 
 
-def _own(spec: str, where: str, function: Callable[..., Any]) -> UserProperty:
+def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> UserProperty:
     """Turn a plain function, or a partial of one, into a property. Raises SpecificationError otherwise."""
     inner = unwrap_partial(function)[0]
     if not inspect.isfunction(inner) or inspect.iscoroutinefunction(inner):
         name = where.rpartition(" ")[2]
         raise SpecificationError(f"{where} is not a plain function: write `def {name}(state, past)`, or see the README")
-    kind, needs = _kind(spec, function)
-    words = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
+    kind, needs = _infer_kind(spec, function)
+    description = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
     return UserProperty(
-        spec, kind, needs, _test_set_orders(spec, _guarded(spec, function)), words=words, function=function
+        spec,
+        kind,
+        needs,
+        _test_set_orders(spec, _wrap_with_error_checks(spec, function)),
+        words=description,
+        function=function,
     )
 
 
@@ -262,7 +279,7 @@ def _test_set_orders(spec: str, judge: Callable[..., bool]) -> Callable[..., boo
     return tested
 
 
-def _kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[str]]:
+def _infer_kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[str]]:
     """Infer the kind of a property from its parameter names; also return the parameters to pass."""
     inner, args, keywords = unwrap_partial(function)
     try:
@@ -271,9 +288,9 @@ def _kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[str]]
         raise SpecificationError(f"{spec}: the partial binds arguments that its function does not take") from None
     parameters = [p for p in signature.parameters.values() if p.name not in keywords]
     fixed = {p.name for p in parameters if p.kind in (p.POSITIONAL_ONLY, p.VAR_POSITIONAL, p.VAR_KEYWORD)}
-    known = {name for names in KINDS.values() for name in names}
+    known = {name for names in PARAMETERS_BY_KIND.values() for name in names}
     unknown = sorted(fixed | {p.name for p in parameters if p.default is p.empty and p.name not in known})
-    forms = "; ".join(f"{kind}: {', '.join(names)}" for kind, names in KINDS.items())
+    forms = "; ".join(f"{kind}: {', '.join(names)}" for kind, names in PARAMETERS_BY_KIND.items())
     if unknown:
         raise SpecificationError(
             f"{spec} asks for {unknown[0]!r}: choose all parameters from one of these lists ({forms})"
@@ -284,26 +301,28 @@ def _kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[str]]
         kind = "step"
     if needs & {"states", "deliveries", "pasts"}:
         kind = "global"
-    if not needs or not needs <= set(KINDS[kind]):
+    if not needs or not needs <= set(PARAMETERS_BY_KIND[kind]):
         mixed = f"mixes {', '.join(sorted(needs))}" if needs else "asks for nothing"
         raise SpecificationError(f"{spec} {mixed}: choose all parameters from one of these lists ({forms})")
     return kind, needs
 
 
-def _guarded(spec: str, function: Callable[..., Any]) -> Callable[..., bool]:
+def _wrap_with_error_checks(spec: str, function: Callable[..., Any]) -> Callable[..., bool]:
     file = unwrap_partial(function)[0].__code__.co_filename
 
     @calls_user_code
-    def judge(**values: Any) -> bool:
+    def evaluate(**values: Any) -> bool:
         try:
-            with prints_to_stderr():
-                answer = function(**values)
+            with redirect_stdout_to_stderr():
+                result = function(**values)
         except BaseException as error:
             raise_if_stop(error)
-            line = line_in(error, file)
-            raise PropertyError(f"property {spec} raised {one_line(error)} ({file}, line {line})") from error
-        if not isinstance(answer, bool):
-            raise PropertyError(f"property {spec} returned {a(answer)}: let every path return True or False")
-        return answer
+            line = error_line(error, file)
+            raise PropertyError(f"property {spec} raised {format_exception(error)} ({file}, line {line})") from error
+        if not isinstance(result, bool):
+            raise PropertyError(
+                f"property {spec} returned {type_with_article(result)}: let every path return True or False"
+            )
+        return result
 
-    return judge
+    return evaluate

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from .bounds import Bounds
 from .errors import UsageError
-from .loading.settings import sets_of
+from .loading.settings import parse_process_sets
 
 if TYPE_CHECKING:
     from precede.models import Model
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .properties import UserProperty
     from .scenario import Scenario
 
-SENDS_BEFORE_SILENCE = 2
+DEFAULT_STARVATION_SENDS = 2
 """The default of --sends with --silence: the fewest sends after which a process can be waiting for a permit."""
 DEFAULT_PROCESSES = 3
 DEFAULT_SENDS = 4
@@ -27,14 +27,14 @@ TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS = 4, 2
 """The default bound for TotalOrder. Unless senders address themselves, two senders share two receivers only among 4."""
 DEFAULT_RUNS = 10_000
 """The default number of runs of a directed (guided random) search."""
-DEFAULT_STEPS, MOST_STEPS, MOST_Z3_PROCESSES = 8, 40, 6
+DEFAULT_STEPS, MAX_STEPS, MAX_Z3_PROCESSES = 8, 40, 6
 """The length of the runs that Z3 searches, and its limits."""
 ENGINES = ("auto", "histories", "states")
 ORDERS = ("bfs", "dfs", "random")
 
 
 @dataclass(frozen=True)
-class Search:
+class SearchOptions:
     """The engine and the search order. Raises UsageError if either is unknown.
 
     The engine "auto" picks the faster of histories and global states. `keep` says whether the state engine stores whole
@@ -58,20 +58,20 @@ class Search:
                 raise UsageError(f"{option} {value!r} is not one of {', '.join(known)}")
 
 
-AUTOMATIC = Search()
-BY_STATES = Search("states")
+AUTO_SEARCH = SearchOptions()
+STATE_SEARCH = SearchOptions("states")
 """Breadth-first search of all global states, for callers that count them or must see each of them."""
 
 
 @dataclass(frozen=True)
-class Question:
+class Problem:
     """A verification problem: the model, the bounds, the properties to check, how to search, and when to stop."""
 
     calls: ModelCalls
     bounds: Bounds
     properties: tuple[str | UserProperty, ...]
     scenario: Scenario | None = None
-    search: Search = AUTOMATIC
+    search: SearchOptions = AUTO_SEARCH
     limits: Limits | None = None
 
     @property
@@ -82,7 +82,7 @@ class Question:
         return ("the model has no arrival step of its own, so fifo-arrival is the same as unordered",)
 
 
-def ask(
+def build_problem(
     model: str | type[Model] | Model,
     processes: int | None = None,
     sends: int | None = None,
@@ -99,7 +99,7 @@ def ask(
     readings: Sequence[str] = (),
     properties: Sequence[str | Callable[..., bool]] = (),
     scenario: Path | None = None,
-) -> Question:
+) -> Problem:
     """Build the problem that the options of `precede check` describe; omitted options get their defaults.
 
     A model may also be a class or an instance, and a property a function. A scenario fixes the processes and messages.
@@ -121,10 +121,10 @@ def ask(
                     f"{option} and --scenario exclude each other: the scenario says who sends what to whom"
                 )
         script = load_scenario(scenario)
-    judged = select_properties(
+    selected = select_properties(
         properties, loaded.model, loaded.name, faulty=any((duplicates, losses, crashes, restarts))
     )
-    if "TotalOrder" in judged and script is None:
+    if "TotalOrder" in selected and script is None:
         sends = TOTAL_ORDER_SENDS if sends is None else sends
         processes = TOTAL_ORDER_PROCESSES if processes is None and self_addressed == "forbidden" else processes
     bounds = Bounds(
@@ -134,23 +134,23 @@ def ask(
         dests=dests or ("groups" if groups else loaded.model.load),
         channel=channel or loaded.model.channel,
         self_addressed=self_addressed,
-        groups=sets_of(groups, f"--groups {groups}") if groups else (),
+        groups=parse_process_sets(groups, f"--groups {groups}") if groups else (),
         duplicates=duplicates,
         losses=losses,
         crashes=crashes,
         restarts=restarts,
     )
     if bounds.groups and "groups" in loaded.model.parameters() and "groups" not in loaded.settings:
-        return ask(
+        return build_problem(
             model, processes, sends, sends_per_process, dests, groups, channel, self_addressed, duplicates, losses,
             crashes, restarts, (*settings, f"groups={groups}"), readings, properties, scenario,
         )  # fmt: skip
     if script is not None:
         bounds = scripted_bounds(script, bounds)
-    question = Question(ModelCalls(loaded, bounds), bounds, judged, script)
-    if set(question.properties) == {"Minimality"} and not question.calls.has_facts():
+    problem = Problem(ModelCalls(loaded, bounds), bounds, selected, script)
+    if set(problem.properties) == {"Minimality"} and not problem.calls.has_facts():
         raise UsageError(
             "--property Minimality: the model does not say what its control information asserts (state_facts, "
             "packet_facts), so there is nothing to judge"
         )
-    return question
+    return problem

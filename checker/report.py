@@ -13,7 +13,7 @@ from rich.text import Text
 
 from .bounds import Bounds
 from .moved import moved_name
-from .progress import size_text
+from .progress import format_bytes
 from .result import LabelCount, PropertyResult, Result
 
 CHANNEL_TEXT = {
@@ -44,23 +44,23 @@ STYLES = {
 Cell = str | Text
 
 
-CONTROLS = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
+CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 
 
-class _TextOnly(Console):
+class _SanitizingConsole(Console):
     """A console that replaces control characters, so that text such as a model's title cannot send escape codes."""
 
     def render(self, renderable: RenderableType, options: ConsoleOptions | None = None) -> Iterable[Segment]:
         for segment in super().render(renderable, options):
-            yield segment if segment.control else segment._replace(text=CONTROLS.sub("\ufffd", segment.text))
+            yield segment if segment.control else segment._replace(text=CONTROL_CHARACTERS.sub("\ufffd", segment.text))
 
 
-def console() -> Console:
+def make_console() -> Console:
     """Return a console for standard output: colour on a terminal unless NO_COLOR is set, plain text in a pipe."""
-    return _TextOnly(highlight=False, markup=False, emoji=False, soft_wrap=True)
+    return _SanitizingConsole(highlight=False, markup=False, emoji=False, soft_wrap=True)
 
 
-def aligned(
+def format_table(
     rows: Iterable[Sequence[Cell]], right: Sequence[int] = (), indent: int = 2, widths: Sequence[int] = ()
 ) -> list[Text]:
     """Format rows as lines with aligned columns and no trailing spaces. The columns in `right` are right-aligned.
@@ -86,12 +86,12 @@ def aligned(
     return lines
 
 
-def assumptions(bounds: Bounds, scenario: str | None = None) -> str:
+def describe_bounds(bounds: Bounds, scenario: str | None = None) -> str:
     """Describe the runs that a verdict covers: "3 processes with at most 4 multicasts, unordered channels, ..."."""
     system = f"{CHANNEL_TEXT[bounds.channel]}, {SELF_TEXT[bounds.self_addressed]}"
-    for most, fault in zip(bounds.faults, FAULT_TEXT, strict=True):
-        if most:
-            system += f", at most {most} {fault if most == 1 else FAULT_PLURALS.get(fault, fault + 's')}"
+    for limit, fault in zip(bounds.faults, FAULT_TEXT, strict=True):
+        if limit:
+            system += f", at most {limit} {fault if limit == 1 else FAULT_PLURALS.get(fault, fault + 's')}"
     if scenario is not None:
         messages = f"{bounds.sends} message{'s' if bounds.sends != 1 else ''}"
         return f"scenario {scenario}: {bounds.processes} processes, {messages}, {system}"
@@ -102,7 +102,7 @@ def assumptions(bounds: Bounds, scenario: str | None = None) -> str:
     return f"{bounds.processes} processes with {sends}, {system}"
 
 
-def unchecked_order(names: Iterable[str]) -> str:
+def unchecked_order_suffix(names: Iterable[str]) -> str:
     """Return a caveat to append to a positive verdict if CausalOrder is not among `names`, else ""."""
     return "" if "CausalOrder" in names else "; CausalOrder was not checked"
 
@@ -112,26 +112,26 @@ def warning_lines(warnings: Iterable[str]) -> list[Text]:
     return [Text(f"warning: {warning}", style="yellow") for warning in warnings]
 
 
-def verdict_sentence(result: Result) -> str:
+def format_verdict(result: Result) -> str:
     """Format the verdict as one sentence, with its bound and its assumptions."""
-    runs = assumptions(result.bounds, result.scenario)
+    runs = describe_bounds(result.bounds, result.scenario)
     if result.order == "semantic":
         runs += ", ordering only messages that depend on each other"
     if result.symmetry == "assumed":
         runs += ", assuming process symmetry"
     if result.verdict == "holds":
-        return f"holds for all runs of {runs}{unchecked_order(p.name for p in result.properties)}"
+        return f"holds for all runs of {runs}{unchecked_order_suffix(p.name for p in result.properties)}"
     if result.verdict == "violated":
         names = [p.name for p in result.properties if p.verdict == "violated"]
         return f"violated: {', '.join(names)}; in runs of {runs}"
     if result.verdict == "not applicable":
         return f"not applicable: no property of the model could be judged in runs of {runs}"
     if result.complete and any(p.empty for p in result.properties):
-        return f"incomplete: {why_incomplete(result)}; in runs of {runs}"
-    return f"incomplete: {why_incomplete(result)}; no violation found so far in runs of {runs}"
+        return f"incomplete: {explain_incomplete(result)}; in runs of {runs}"
+    return f"incomplete: {explain_incomplete(result)}; no violation found so far in runs of {runs}"
 
 
-def why_incomplete(result: Result) -> str:
+def explain_incomplete(result: Result) -> str:
     """Say what stopped the search, or which properties it left undecided."""
     empty = [p for p in result.properties if p.empty]
     if empty and not result.stopped:
@@ -140,7 +140,7 @@ def why_incomplete(result: Result) -> str:
     return result.stopped or f"{', '.join(left)} left open"
 
 
-def first_violation(result: Result) -> PropertyResult | None:
+def shortest_violation(result: Result) -> PropertyResult | None:
     """Return the violated property with the shortest counterexample (the first on a tie), or None."""
     violated = [p for p in result.properties if p.witness is not None]
     return min(violated, key=lambda p: p.trace_length or 0, default=None)
@@ -149,14 +149,14 @@ def first_violation(result: Result) -> PropertyResult | None:
 def result_lines(result: Result, title: str, verbose: bool = True) -> list[Text]:
     """Format the verdict, the properties, coverage and notes; `verbose` adds the tables of counts and labels."""
     title = f"{result.model}: {title}" if title else result.model
-    title += f", readings {readings_text(result)}" if result.readings else ""
+    title += f", readings {format_readings(result)}" if result.readings else ""
     lines = [Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)]
-    lines.append(Text(verdict_sentence(result), style=STYLES[result.verdict]))
+    lines.append(Text(format_verdict(result), style=STYLES[result.verdict]))
     lines += warning_lines(result.warnings)
     if result.verdict == "violated" and not result.complete:
         ending = "the search ended early: " if result.stopped else ""
-        lines.append(Text(f"{ending}{why_incomplete(result)}"))
-    lines += [Text(), *property_lines(result.properties, counterexample_text(result)), Text()]
+        lines.append(Text(f"{ending}{explain_incomplete(result)}"))
+    lines += [Text(), *property_lines(result.properties, counterexample_heading(result)), Text()]
     lines += count_lines(result) if verbose else coverage_lines(result)
     if verbose and result.labels is not None:
         lines += [Text(), *label_lines(result.labels, result.complete)]
@@ -165,12 +165,12 @@ def result_lines(result: Result, title: str, verbose: bool = True) -> list[Text]
     return lines
 
 
-def readings_text(result: Result) -> str:
+def format_readings(result: Result) -> str:
     """Format the selected readings (interpretations of ambiguous steps) as on the command line: "KS-2b KS-10a"."""
     return " ".join(f"{id}{letter}" for id, letter in result.readings.items())
 
 
-def counterexample_text(result: Result) -> str:
+def counterexample_heading(result: Result) -> str:
     """Return "shortest counterexample" if the search guarantees minimal length, else "counterexample"."""
     return "shortest counterexample" if result.shortest else "counterexample"
 
@@ -186,7 +186,7 @@ def property_lines(properties: Sequence[PropertyResult], counterexample: str) ->
         for remark in (", ".join(counts), p.note):
             if remark:
                 remarks.setdefault(remark, []).append(p.name)
-    return [*aligned(rows, right=[2]), *(Text(f"  {', '.join(names)}: {text}") for text, names in remarks.items())]
+    return [*format_table(rows, right=[2]), *(Text(f"  {', '.join(names)}: {text}") for text, names in remarks.items())]
 
 
 def coverage_lines(result: Result) -> list[Text]:
@@ -208,9 +208,9 @@ def coverage_lines(result: Result) -> list[Text]:
 def count_lines(result: Result) -> list[Text]:
     """Format a table of the search statistics: states, transitions, time and memory."""
     past = "causal past" if result.pasts in (None, "full") else f"{result.pasts} causal past"
-    kept = ((result.orbits, "states kept, one for all that differ only by a renaming of processes"),)
+    orbit_count = ((result.orbits, "states kept, one for all that differ only by a renaming of processes"),)
     states = (
-        *(kept if result.orbits is not None else ()),
+        *(orbit_count if result.orbits is not None else ()),
         (result.distinct_states, "distinct global states" + (" for which they stand" if result.orbits else "")),
         (result.transitions, "transitions between them" if result.distinct_states is not None else "steps taken"),
         (result.depth, "steps to the farthest state"),
@@ -223,8 +223,8 @@ def count_lines(result: Result) -> list[Text]:
     )
     rows = [["not counted" if count is None else f"{count:,}", what] for count, what in counts]
     rows.append([f"{result.seconds:.2f} s", f"of search ({result.search}, engine {result.engine})"])
-    rows.append([size_text(result.peak_memory_bytes), "peak memory of the whole process"])
-    return aligned(rows, right=[0])
+    rows.append([format_bytes(result.peak_memory_bytes), "peak memory of the whole process"])
+    return format_table(rows, right=[0])
 
 
 def label_lines(labels: Sequence[LabelCount], complete: bool) -> list[Text]:
@@ -232,18 +232,18 @@ def label_lines(labels: Sequence[LabelCount], complete: bool) -> list[Text]:
     if not labels:
         return [Text("the model labels none of its steps, so nothing is known about which of them ran")]
     rows: list[list[Cell]] = [["step", "executed", "changed its variable", "waited"]]
-    rows += [[count.label, *map(_times, (count.fired, count.changed, count.waited))] for count in labels]
+    rows += [[count.label, *map(_format_count, (count.fired, count.changed, count.waited))] for count in labels]
     never = [count.label for count in labels if not count.fired]
     so_far = "" if complete else " so far"
     ending = f"never executed{so_far}: {', '.join(never)}" if never else "every labelled step was executed"
     return [
         Text("labelled steps of the model, over all distinct calls"),
-        *aligned(rows, right=[1, 2, 3]),
+        *format_table(rows, right=[1, 2, 3]),
         Text(f"  {ending}"),
     ]
 
 
-def _times(count: int | None) -> str:
+def _format_count(count: int | None) -> str:
     return "" if count is None else f"{count:,}" if count else "never"
 
 

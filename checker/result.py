@@ -11,7 +11,7 @@ from .bounds import Bounds
 from .errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
 from .formats import RESULT
 from .history import MessageId
-from .notebook import shown
+from .notebook import render_html
 from .stop_reason import StopReason, reason_of
 
 
@@ -66,7 +66,7 @@ Schedule = tuple[Event, ...]
 
 
 @dataclass(frozen=True)
-class Witness:
+class Counterexample:
     """The shortest violating run that was found, with an explanation of the violation.
 
     `process` is where the violation occurs; `message` is the offending message (delivered too early, held needlessly,
@@ -82,7 +82,7 @@ class Witness:
     """For a lasso: the number of steps before the loop that repeats for ever."""
 
 
-class Judged(NamedTuple):
+class EventCounts(NamedTuple):
     """Counts of the events in the explored runs, used to detect vacuous verdicts.
 
     `sends`: distinct messages with the causal past of their senders; `deliveries`: pairs of such a message and a
@@ -94,7 +94,7 @@ class Judged(NamedTuple):
     steps: int
 
 
-class Sending(NamedTuple):
+class SendingReport(NamedTuple):
     """Whether the algorithm blocks the application's sends. None means undecided, for the reason in `stopped`.
 
     `allowed`: the most sends that the bound permits in one run; `reached`: the most sends in any run; `blocked`:
@@ -136,7 +136,7 @@ class PropertyResult:
 
     name: str
     verdict: str
-    witness: Witness | None = None
+    witness: Counterexample | None = None
     counts: dict[str, int | None] = field(default_factory=dict)
     note: str = ""
     empty: bool = False
@@ -195,7 +195,7 @@ class Result:
     omission_probability: float | None = None
     shortest: bool = False
     notes: tuple[str, ...] = ()
-    judged: Judged | None = None
+    judged: EventCounts | None = None
     order: str = "causal"
     """The order that the model enforces: "causal", or "semantic" if only dependent messages are ordered."""
     settings: tuple[str, ...] = ()
@@ -210,7 +210,7 @@ class Result:
     """Whether every run was covered, even if a property is left undecided. Not in JSON."""
     refuses_sends: bool = False
     """Whether the model may have refused a send in the runs covered. Not in JSON."""
-    sending: Sending | None = None
+    sending: SendingReport | None = None
     """Blocked senders and unreached sends (`add_sending_report`); None if they were not checked."""
 
     def __post_init__(self) -> None:
@@ -250,13 +250,13 @@ class Result:
         if violated.keys() - {"Delivery"}:
             return VIOLATED
         if violated:
-            witness = violated["Delivery"].witness
-            return UNFAIR_CYCLE if witness and witness.loop is not None else STUCK
+            counterexample = violated["Delivery"].witness
+            return UNFAIR_CYCLE if counterexample and counterexample.loop is not None else STUCK
         return HOLDS if self.verdict == "holds" else INCOMPLETE
 
     def _repr_html_(self) -> str:
         """Render the verdicts and the first counterexample in a notebook."""
-        return shown("result_in_notebook", self)
+        return render_html("result_in_notebook", self)
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `--json`; the package `formats` describes its fields."""

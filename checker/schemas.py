@@ -20,7 +20,7 @@ VERSION = 1
 """The version of the layout of schemas.json itself."""
 
 
-def current() -> dict[str, Any]:
+def current_schemas() -> dict[str, Any]:
     """Return the formats that the code defines now, by name."""
     found = {f.name: f for f in vars(formats).values() if isinstance(f, formats.Format)}
     return {
@@ -32,12 +32,12 @@ def current() -> dict[str, Any]:
     }
 
 
-def frozen() -> dict[str, Any]:
+def load_snapshot() -> dict[str, Any]:
     """Read the formats from schemas.json."""
     return dict(json.loads(FILE.read_text(encoding="utf-8")))
 
 
-def broken(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
+def find_breaking_changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
     """Yield the incompatible changes: removed formats, fields removed without a new version, and lowered versions."""
     for name, old in before["formats"].items():
         new = after["formats"].get(name)
@@ -49,21 +49,21 @@ def broken(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]
             yield from (f"{name}: {field} is gone" for field in old["fields"] if field not in new["fields"])
 
 
-def as_text(schemas: Mapping[str, Any]) -> str:
+def format_snapshot(schemas: Mapping[str, Any]) -> str:
     """Return the content of schemas.json for these formats."""
     return json.dumps(schemas, indent=1) + "\n"
 
 
-def write() -> None:
+def update_snapshot() -> None:
     """Write the current formats to schemas.json. Raises ConfigurationError if a change is incompatible."""
-    wrong = list(broken(frozen(), current())) if FILE.exists() else []
+    wrong = list(find_breaking_changes(load_snapshot(), current_schemas())) if FILE.exists() else []
     if wrong:
         raise ConfigurationError(f"raise the version of the format first: {'; '.join(wrong)}")
-    FILE.write_text(as_text(current()), encoding="utf-8")
+    FILE.write_text(format_snapshot(current_schemas()), encoding="utf-8")
 
 
 if __name__ == "__main__":
     try:
-        write()
+        update_snapshot()
     except ConfigurationError as error:
         sys.exit(str(error))

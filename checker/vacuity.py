@@ -6,11 +6,11 @@ from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import replace
 
-from .engine.limits import Limits, Watch
-from .engine.vacuity_searches import search_sending, why_unfinished
+from .engine.limits import LimitMonitor, Limits
+from .engine.vacuity_searches import check_send_progress, explain_unfinished_scenario
 from .progress import Progress
-from .question import Question
-from .result import Result, Sending
+from .question import Problem
+from .result import Result, SendingReport
 from .stop_reason import is_interrupt
 
 MAX_STATES = 1_000_000
@@ -21,12 +21,12 @@ MAX_STATES_AFTER_WALKS = 50_000
 OnProgress = Callable[[Progress], None] | None
 
 
-def require_finished_scenario(question: Question, result: Result, on_progress: OnProgress = None) -> Result:
+def downgrade_unfinished_scenario(problem: Problem, result: Result, on_progress: OnProgress = None) -> Result:
     """Return the result with each `holds` changed to `incomplete` if no run finishes the problem's scenario."""
-    if question.scenario is None or all(p.verdict != "holds" for p in result.properties):
+    if problem.scenario is None or all(p.verdict != "holds" for p in result.properties):
         return result
-    with question.calls.marks_apart(), _watch(question, result, None, on_progress) as watch:
-        reason = why_unfinished(question.calls, question.bounds, question.scenario, watch)
+    with problem.calls.marks_apart(), _watch_remaining_limits(problem, result, None, on_progress) as watch:
+        reason = explain_unfinished_scenario(problem.calls, problem.bounds, problem.scenario, watch)
     result = replace(result, seconds=result.seconds + watch.seconds)
     if reason is None:
         return result
@@ -38,28 +38,36 @@ def require_finished_scenario(question: Question, result: Result, on_progress: O
     return replace(result, properties=properties, stopped=stopped, complete=result.complete and not stopped)
 
 
-def add_sending(question: Question, result: Result, on_progress: OnProgress = None) -> Result:
+def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress = None) -> Result:
     """Return the result with its field `sending` filled in. This needs another search only if the model refused a send.
 
     The result of a search that ended early is returned unchanged.
     """
-    calls, bounds = question.calls, question.bounds
+    calls, bounds = problem.calls, problem.bounds
     has_walked = result.search == "random" and result.verdict != "violated" and result.refuses_sends
     if not (result.exhaustive or has_walked) or is_interrupt(result.stopped):
         return result
     senders = len(frozenset().union(*bounds.groups)) or bounds.processes
-    allowed = bounds.sends if question.scenario else min(bounds.sends, senders * bounds.per_process)
-    if not result.refuses_sends and (question.scenario is None or any(p.verdict == "holds" for p in result.properties)):
-        return replace(result, sending=Sending(allowed, reached=allowed, blocked=False))
+    allowed = bounds.sends if problem.scenario else min(bounds.sends, senders * bounds.per_process)
+    if not result.refuses_sends and (problem.scenario is None or any(p.verdict == "holds" for p in result.properties)):
+        return replace(result, sending=SendingReport(allowed, reached=allowed, blocked=False))
     stored = result.distinct_states if result.engine != "spark" and result.omission_probability is None else None
-    most = MAX_STATES_AFTER_WALKS if has_walked else max(MAX_STATES, (stored or 0) + 1)
-    with calls.program or nullcontext(), calls.marks_apart(), _watch(question, result, most, on_progress) as watch:
-        sending = search_sending(calls, bounds, question.scenario, allowed, watch)
+    max_states = MAX_STATES_AFTER_WALKS if has_walked else max(MAX_STATES, (stored or 0) + 1)
+    with (
+        calls.program or nullcontext(),
+        calls.marks_apart(),
+        _watch_remaining_limits(problem, result, max_states, on_progress) as watch,
+    ):
+        sending = check_send_progress(calls, bounds, problem.scenario, allowed, watch)
     return replace(result, sending=sending, seconds=result.seconds + watch.seconds)
 
 
-def _watch(question: Question, result: Result, states: int | None, on_progress: OnProgress) -> Watch:
+def _watch_remaining_limits(
+    problem: Problem, result: Result, states: int | None, on_progress: OnProgress
+) -> LimitMonitor:
     """Return a monitor for the time and memory that the check has left."""
-    limits = question.limits or Limits()
+    limits = problem.limits or Limits()
     seconds = 0.0 if is_interrupt(result.stopped) else limits.seconds
-    return Watch(replace(limits, states=states, seconds=seconds, spent=limits.spent + result.seconds), on_progress)
+    return LimitMonitor(
+        replace(limits, states=states, seconds=seconds, spent=limits.spent + result.seconds), on_progress
+    )

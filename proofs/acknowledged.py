@@ -15,13 +15,30 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, Implies, Not, Or
 
-from .claims import Claim, Refutation
-from .concrete_runs import started, world_of
+from .claims import Refutation, Theorem
+from .concrete_runs import interpretation_of, start_run
 from .conditions import Condition
-from .pasts import MESSAGES, Bool, Message, Pasts, Relation, before, d, dest, e, hb, m, n, p, sender, some_pasts, x
+from .pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Relation,
+    before,
+    d,
+    dest,
+    e,
+    hb,
+    m,
+    n,
+    p,
+    sender,
+    some_pasts,
+    x,
+)
 from .safety import M1, M2, RELIABLE, SENDER_ORDER, M, delivered_in_order, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
-from .synchronous import to_one
+from .synchronous import is_unicast
 from .witnessed import WitnessedInduction
 
 LABELS = ("s2", "a2", "d1")
@@ -54,7 +71,7 @@ def initial(s: Buffers) -> z3.BoolRef:
 
 def send(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action s1: the application of i appends M to OUT."""
-    return Action("send", And(s.pasts.may_send(i, M), to_one(M)), replace(s, pasts=s.pasts.after_send(i, M)))
+    return Action("send", And(s.pasts.may_send(i, M), is_unicast(M)), replace(s, pasts=s.pasts.after_send(i, M)))
 
 
 def transmit(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -122,7 +139,7 @@ def facts(s: Buffers) -> list[tuple[str, z3.BoolRef]]:
 S = some_state()
 
 
-def has_arrived(s: Buffers, action: Action) -> list[tuple[str, z3.BoolRef]]:
+def arrival_lemmas(s: Buffers, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Return the lemmas that all messages in the past of M have arrived when M arrives."""
     if action.name != "arrival":
         return []
@@ -132,7 +149,7 @@ def has_arrived(s: Buffers, action: Action) -> list[tuple[str, z3.BoolRef]]:
 INDUCTION = WitnessedInduction(
     "acknowledged",
     S,
-    MESSAGES,
+    MESSAGE_AXIOMS,
     initial,
     with_pasts(facts),
     lambda s, steps: (
@@ -142,37 +159,37 @@ INDUCTION = WitnessedInduction(
         acknowledge(s, i, M, steps),
         take(s, j, M, steps),
     ),
-    has_arrived,
+    arrival_lemmas,
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that the heads of OUT and IN can always advance."""
     delivered = S.pasts.delivered
     yield delivered_in_order("acknowledged: M is delivered before M'", INDUCTION)
     first = ForAll([m], Implies(before(m, M), S.acknowledged(m)))
     moves = Or(transmit(S, i, M).guard, arrive(S, j, M).guard, acknowledge(S, i, M).guard)
-    waits = (*KNOWN, S.pasts.sent(M), sender(M) == i, dest(M, j), first, Not(S.acknowledged(M)))
+    waits = (*HYPOTHESES, S.pasts.sent(M), sender(M) == i, dest(M, j), first, Not(S.acknowledged(M)))
     yield Condition("acknowledged: the first message of OUT moves", waits, moves)
     head = ForAll([m], Implies(S.ahead(m, M), delivered(j, m, j)))
-    waits = (*KNOWN, S.arrived(M), dest(M, j), head, Not(delivered(j, M, j)))
+    waits = (*HYPOTHESES, S.arrived(M), dest(M, j), head, Not(delivered(j, M, j)))
     yield Condition("acknowledged: the first message of IN can be taken", waits, take(S, j, M).guard)
 
 
-def one_on_its_way(steps: Steps) -> Iterable[Condition]:
+def one_unacknowledged(steps: Steps) -> Iterable[Condition]:
     """Yield the condition that each sender has at most one transmitted, unacknowledged message."""
     on_its_way = lambda m: And(S.transmitted(m), Not(S.acknowledged(m)))  # noqa: E731
-    two = (*KNOWN, on_its_way(M1), on_its_way(M2), sender(M1) == sender(M2))
+    two = (*HYPOTHESES, on_its_way(M1), on_its_way(M2), sender(M1) == sender(M2))
     yield Condition("acknowledged: one message of a sender is on its way", two, M1 == M2)
 
 
-def any_order() -> list[Condition]:
+def refute_any_order() -> list[Condition]:
     """Refute causal order if the application may take any message from IN (MF-1b). Process 2 sends a to 3, which
     acknowledges it, and then b, which 3 takes first. The transport's steps count as separate steps here."""
-    w = world_of(a=(2, {3}), b=(2, {3}))
+    w = interpretation_of(a=(2, {3}), b=(2, {3}))
     two, three, a, b = w.process(2), w.process(3), w.message("a"), w.message("b")
-    run = started(w, S, initial).through([
+    run = start_run(w, S, initial).extend([
         lambda s: send(s, two, a), lambda s: transmit(s, two, a), lambda s: arrive(s, three, a),
         lambda s: acknowledge(s, two, a), lambda s: send(s, two, b), lambda s: transmit(s, two, b),
         lambda s: arrive(s, three, b), lambda s: take(s, three, b, Steps(frozenset({"d1"}))),
@@ -180,20 +197,20 @@ def any_order() -> list[Condition]:
     return [run.condition("MF-1b: causal order", run.state.pasts.causal_order())]
 
 
-ANY = (
+ANY_ORDER_ARGS = (
     "mattern-fuenfrocken", "--reading", "MF-1b", "--dests", "unicast", "--processes", "3", "--sends", "3",
     "--property", "CausalOrder",
 )  # fmt: skip
-ASSUMED = (RELIABLE, "every message goes to one other process (MF-2a)")
-CLAIMS = (
-    Claim("C-KS-SC-ACKS", "Kshemkalyani, Singhal 1998, Section 7.1, transport acknowledgements",
+ASSUMPTIONS = (RELIABLE, "every message goes to one other process (MF-2a)")
+THEOREMS = (
+    Theorem("C-KS-SC-ACKS", "Kshemkalyani, Singhal 1998, Section 7.1, transport acknowledgements",
           "unicast with acknowledgements by the transport: causal order with no control information", (INDUCTION,),
-          safe_and_live, assumptions=ASSUMED, on_paper=("minimal", "fairness"), steps=LABELS,
+          safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
           formula="causal order, also where a message is acknowledged before it is delivered (KS-28b); the first of OUT"
           " can move until it is acknowledged, the first of IN can be taken"),
-    Claim("C-B-2", "Mattern, Fuenfrocken 1995, in the form of models/README.md",
+    Theorem("C-B-2", "Mattern, Fuenfrocken 1995, in the form of models/README.md",
           "CO without control information for unicast; at most one unacknowledged message per sender", (INDUCTION,),
-          one_on_its_way, assumptions=ASSUMED, steps=("s2",)),
-    Claim("C-KS-SC-MF-1b", "models/README.md", "with acknowledgements at the arrival, and any order of taking "
-          "messages from IN, causal order is kept", assumptions=ASSUMED, refutation=Refutation(any_order, ANY, 6)),
+          one_unacknowledged, assumptions=ASSUMPTIONS, steps=("s2",)),
+    Theorem("C-KS-SC-MF-1b", "models/README.md", "with acknowledgements at the arrival, and any order of taking "
+          "messages from IN, causal order is kept", assumptions=ASSUMPTIONS, refutation=Refutation(refute_any_order, ANY_ORDER_ARGS, 6)),
 )  # fmt: skip

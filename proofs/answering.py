@@ -22,7 +22,7 @@ class Undecided(Exception):
     """Z3 returned `unknown`. The message is Z3's reason, such as "timeout" or "max. memory exceeded"."""
 
 
-class TimeIsUp(Undecided):
+class DeadlineExceeded(Undecided):
     """The deadline passed before Z3 decided the query."""
 
 
@@ -38,116 +38,116 @@ def has_model(
     if in_main_thread:
         solver.set("ctrl_c", False)
     while True:
-        _deliver()
+        _run_deferred_handlers()
         if deadline is not None:
             left = int(1000 * (deadline - time.monotonic()))
             if left <= 0:
-                raise TimeIsUp("timeout")
+                raise DeadlineExceeded("timeout")
             solver.set("timeout", left)
-        question = Question(solver, assumed)
-        answer = _breaker().watched(question) if in_main_thread else solver.check(*assumed)
-        _deliver()
+        problem = Query(solver, assumed)
+        answer = _interrupter().check(problem) if in_main_thread else solver.check(*assumed)
+        _run_deferred_handlers()
         if answer != z3.unknown:
             return bool(answer == z3.sat)
         if deadline is not None and time.monotonic() >= deadline - 0.001:
-            raise TimeIsUp("timeout")
-        if not question.is_broken_off:
+            raise DeadlineExceeded("timeout")
+        if not problem.is_interrupted:
             raise Undecided(solver.reason_unknown() or "unknown")
         # the signal handler returned without raising: repeat the query
 
 
 @contextmanager
-def signals_between_questions() -> Iterator[None]:
+def defer_signals() -> Iterator[None]:
     """Run the SIGINT and SIGTERM handlers only just before and after Z3 queries while this context is active.
 
     The handlers raise KeyboardInterrupt, which could get lost while formulas are built: Python ignores exceptions in
     destructors, and formulas are destroyed all the time. A second signal is handled at once.
     """
-    if threading.current_thread() is not threading.main_thread() or _kept_back:
+    if threading.current_thread() is not threading.main_thread() or _deferred:
         yield
         return
     current = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
     before = {number: handler for number, handler in current.items() if callable(handler)}
-    waiting = KeptBack(before)
-    _kept_back.append(waiting)
+    waiting = DeferredSignals(before)
+    _deferred.append(waiting)
     for number in before:
-        signal.signal(number, waiting.keep)
+        signal.signal(number, waiting.defer)
     try:
         yield
     finally:
-        _kept_back.clear()
+        _deferred.clear()
         for number, handler in before.items():
             signal.signal(number, handler)
-    waiting.deliver()
+    waiting.run_handlers()
 
 
-class KeptBack:
+class DeferredSignals:
     """Signals that have arrived and whose handlers have not run yet."""
 
     def __init__(self, handlers: dict[signal.Signals, Callable[[int, FrameType | None], Any]]) -> None:
         self._handlers = handlers
         self._arrived: list[int] = []
 
-    def keep(self, number: int, frame: FrameType | None) -> None:
+    def defer(self, number: int, frame: FrameType | None) -> None:
         """Record a signal, as its temporary handler. A second signal runs the real handlers at once."""
         self._arrived.append(number)
         if len(self._arrived) > 1:
-            self.deliver()
+            self.run_handlers()
 
-    def deliver(self) -> None:
+    def run_handlers(self) -> None:
         """Run the original handlers of the recorded signals."""
         arrived, self._arrived = self._arrived, []
         for number in arrived:
             self._handlers[signal.Signals(number)](number, None)
 
 
-_kept_back: list[KeptBack] = []
+_deferred: list[DeferredSignals] = []
 """The signals deferred by `defer_signals`; an empty list outside that context."""
 
 
-def _deliver() -> None:
-    if _kept_back and threading.current_thread() is threading.main_thread():
-        _kept_back[0].deliver()
+def _run_deferred_handlers() -> None:
+    if _deferred and threading.current_thread() is threading.main_thread():
+        _deferred[0].run_handlers()
 
 
 @dataclass(eq=False)
-class Question:
+class Query:
     """One call of Z3. `is_interrupted` is set if a signal cancelled it."""
 
     solver: z3.Solver | z3.Optimize
     assumed: Sequence[z3.BoolRef] = ()
-    is_broken_off: bool = False
+    is_interrupted: bool = False
 
 
-class Breaker:
+class Interrupter:
     """A thread that interrupts Z3 on a signal, since Python runs signal handlers only after Z3 returns."""
 
     def __init__(self) -> None:
-        self._current: Question | None = None
-        self._heard, self._signals = socket.socketpair()
-        self._signals.setblocking(False)
+        self._current: Query | None = None
+        self._reader, self._writer = socket.socketpair()
+        self._writer.setblocking(False)
         threading.Thread(target=self._listen, daemon=True).start()
 
-    def watched(self, question: Question) -> z3.CheckSatResult:
+    def check(self, problem: Query) -> z3.CheckSatResult:
         """Run the query so that a signal can interrupt it. Propagates exceptions from signal handlers."""
-        self._current = question
-        before = signal.set_wakeup_fd(self._signals.fileno(), warn_on_full_buffer=False)
+        self._current = problem
+        before = signal.set_wakeup_fd(self._writer.fileno(), warn_on_full_buffer=False)
         try:
-            return question.solver.check(*question.assumed)
+            return problem.solver.check(*problem.assumed)
         finally:
             self._current = None
             signal.set_wakeup_fd(before)
 
     def _listen(self) -> None:
-        while self._heard.recv(1):
-            question = self._current
-            while question is not None and question is self._current:  # Z3 may not have started yet: keep interrupting
-                question.is_broken_off = True
-                question.solver.ctx.interrupt()
+        while self._reader.recv(1):
+            problem = self._current
+            while problem is not None and problem is self._current:  # Z3 may not have started yet: keep interrupting
+                problem.is_interrupted = True
+                problem.solver.ctx.interrupt()
                 time.sleep(TICK_SECONDS)
 
 
 @cache
-def _breaker() -> Breaker:
+def _interrupter() -> Interrupter:
     """Return the single `Interrupter` of this process."""
-    return Breaker()
+    return Interrupter()

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal, Not, Or
 
-from .counting import Int, Number, Senders, a, number, some_senders
+from .counting import Int, Number, SenderCounts, a, number, some_senders
 from .pasts import Message, Pasts, Process, d, dest, hb, m, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
@@ -24,7 +24,7 @@ class BSS:
     """The state: ghost `pasts` and `senders`, the vector clock V(p, a) of p, and the timestamp T(x, a) of x."""
 
     pasts: Pasts
-    senders: Senders
+    senders: SenderCounts
     V: Number
     T: Number
 
@@ -39,7 +39,7 @@ def initial(s: BSS) -> z3.BoolRef:
     return And(s.pasts.initially(), s.senders.initially(), ForAll([p, a], s.V(p, a) == 0))
 
 
-def to_all(M: z3.ExprRef) -> z3.BoolRef:
+def is_broadcast(M: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: M goes to every process except its sender."""
     return ForAll([d], dest(M, d) == (d != sender(M)))
 
@@ -57,7 +57,7 @@ def snd(s: BSS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
         V=lambda p, a: If(p == i, V(a), s.V(p, a)),
         T=lambda x, a: If(x == M, steps("s2", V(a), IntVal(0)), s.T(x, a)),
     )
-    return Action("send", And(s.pasts.may_send(i, M), s.senders.takes(i, M), to_all(M)), after)
+    return Action("send", And(s.pasts.may_send(i, M), s.senders.takes(i, M), is_broadcast(M)), after)
 
 
 def in_transit(s: BSS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:

@@ -26,7 +26,7 @@ member = Function("member", Group, Process, Bool)
 group = Function("group", Message, Group)
 place = Function("place", Message, Int)
 
-GROUPS = (
+GROUP_AXIOMS = (
     ("a message goes to the other members of its group",
      ForAll([m, d], dest(m, d) == And(member(group(m), d), d != sender(m)))),
     ("senders are members", ForAll([m], member(group(m), sender(m)))),

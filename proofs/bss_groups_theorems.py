@@ -14,12 +14,12 @@ from z3 import And, Consts, ForAll, If, Implies, Not, Or
 
 from . import bss_groups as groups
 from .bss_groups import Group, g, group, member, place
-from .claims import Claim, Refutation
-from .concrete_runs import P1, P2, P3, A, B, C, Step, overtaken, world_of
+from .claims import Refutation, Theorem
+from .concrete_runs import P1, P2, P3, A, B, C, Step, interpretation_of, order_refutation
 from .conditions import Condition
 from .counting import a
 from .enabled import is_due, undelivered
-from .pasts import MESSAGES, hb, m, p, sender, x
+from .pasts import MESSAGE_AXIOMS, hb, m, p, sender, x
 from .safety import M1, RELIABLE, M, delivered_in_order, i, j, send_or_deliver, with_pasts
 from .steps import ALL_STEPS, Steps
 from .witnessed import WitnessedInduction
@@ -29,25 +29,25 @@ S = groups.some_state()
 INDUCTION = WitnessedInduction(
     "BSS groups",
     S,
-    (*MESSAGES, *groups.GROUPS),
+    (*MESSAGE_AXIOMS, *groups.GROUP_AXIOMS),
     groups.initial,
     with_pasts(groups.facts),
     send_or_deliver(groups.snd, groups.rcv),
     small=lambda s: And(ForAll([m], m == M), ForAll([p], Or(p == i, p == j)), ForAll([g], g == group(M))),
 )
-KNOWN = INDUCTION.hypotheses
-ASSUMED = (
+HYPOTHESES = INDUCTION.hypotheses
+ASSUMPTIONS = (
     RELIABLE,
     "every message goes to one group, of which its sender is a member; its own copy is delivered at the send (BSS-1a)",
 )
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     past = S.pasts.past
     yield delivered_in_order("BSS groups: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
-    here = (*KNOWN, due, member(g, j))
+    here = (*HYPOTHESES, due, member(g, j))
     own = And(g == group(M), a == sender(M))
     count = If(own, S.T(M, g, a) - 1, S.T(M, g, a))
     named = And(S.pasts.sent(M1), sender(M1) == a, group(M1) == g, place(M1) == count)
@@ -63,17 +63,17 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
     next_one = S.V(j, group(M), sender(M)) == S.T(M, group(M), sender(M)) - 1
     guard = groups.rcv(S, j, M, steps).guard
     yield Condition("BSS groups: a copy is delivered once", (guard,), undelivered(S.pasts, j, M))
-    yield Condition("BSS groups: what is due is ready", (*KNOWN, due, others, next_one), guard)
+    yield Condition("BSS groups: what is due is ready", (*HYPOTHESES, due, others, next_one), guard)
     sends = (S.pasts.may_send(i, M), place(M) == S.count(i, group(M)) + 1)
     yield Condition("BSS groups: no send waits", sends, groups.snd(S, i, M, steps).guard)
 
 
-def exact(steps: Steps) -> Iterable[Condition]:
+def clocks_exact(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the clocks count exactly the messages in the causal past, in all groups."""
     known = S.pasts.past(p, m) == (place(m) <= S.V(p, group(m), sender(m)))
-    yield Condition("BSS groups: V", (*KNOWN, S.pasts.sent(m)), known)
+    yield Condition("BSS groups: V", (*HYPOTHESES, S.pasts.sent(m)), known)
     known = Or(m == x, hb(m, x)) == (place(m) <= S.T(x, group(m), sender(m)))
-    yield Condition("BSS groups: T", (*KNOWN, S.pasts.sent(m), S.pasts.sent(x)), known)
+    yield Condition("BSS groups: T", (*HYPOTHESES, S.pasts.sent(m), S.pasts.sent(x)), known)
 
 
 G12, G13, G23 = Consts("G12 G13 G23", Group)
@@ -84,10 +84,10 @@ def members(name: z3.ExprRef, ins: list[z3.ExprRef], out: z3.ExprRef) -> z3.Bool
     return And(*(member(name, one) for one in ins), Not(member(name, out)))
 
 
-def without_others() -> list[Condition]:
+def refute_partial_merge() -> list[Condition]:
     """Refute BSS-3c: P1 sends A to P3 and B to P2. P2 ignores the vector of A's group, and its C overtakes A."""
     three = (members(G12, [P1, P2], P3), members(G13, [P1, P3], P2), members(G23, [P2, P3], P1))
-    world = replace(world_of(A=(1, {3}), B=(1, {2}), C=(2, {3})), others={Group: (G12, G13, G23)})
+    world = replace(interpretation_of(A=(1, {3}), B=(1, {2}), C=(2, {3})), others={Group: (G12, G13, G23)})
     steps: list[Step[groups.BSSGroups]] = [
         lambda s: groups.snd(s, P1, A), lambda s: groups.snd(s, P1, B),
         lambda s: groups.rcv(s, P2, B, ALL_STEPS, lambda g: member(g, P2)),
@@ -95,17 +95,17 @@ def without_others() -> list[Condition]:
         lambda s: groups.rcv(s, P3, C, ALL_STEPS, lambda g: member(g, P3)),
     ]  # fmt: skip
     given = [("the members of a group", formula) for formula in three]
-    return overtaken(INDUCTION, world, steps, "BSS-3c: P3 does not deliver C before A", given)()
+    return order_refutation(INDUCTION, world, steps, "BSS-3c: P3 does not deliver C before A", given)()
 
 
 SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/README.md"
-CHECK = ("bss-groups", "--reading", "BSS-3c", "--processes", "3", "--sends", "3", "--dests", "unicast")
-CLAIMS = (
-    Claim("C-B-1-BSS-groups", SOURCE, "BSS, overlapping groups: safety and liveness", (INDUCTION,), safe_and_live,
-          assumptions=ASSUMED, on_paper=("minimal", "fairness"), steps=groups.LABELS,
+CHECK_ARGS = ("bss-groups", "--reading", "BSS-3c", "--processes", "3", "--sends", "3", "--dests", "unicast")
+THEOREMS = (
+    Theorem("C-B-1-BSS-groups", SOURCE, "BSS, overlapping groups: safety and liveness", (INDUCTION,), safety_and_liveness,
+          assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=groups.LABELS,
           formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
-    Claim("C-BSS-1", SOURCE, "V_g[x] counts the known messages of x in g", (INDUCTION,), exact, assumptions=ASSUMED,
+    Theorem("C-BSS-1", SOURCE, "V_g[x] counts the known messages of x in g", (INDUCTION,), clocks_exact, assumptions=ASSUMPTIONS,
           formula="and T_g[x] those known before the send, and the message itself"),
-    Claim("C-B-1-BSS-3c", "models/README.md", "BSS, overlapping groups, with the reading BSS-3c preserves "
-          "causal order", assumptions=ASSUMED, refutation=Refutation(without_others, CHECK, 5)),
+    Theorem("C-B-1-BSS-3c", "models/README.md", "BSS, overlapping groups, with the reading BSS-3c preserves "
+          "causal order", assumptions=ASSUMPTIONS, refutation=Refutation(refute_partial_merge, CHECK_ARGS, 5)),
 )  # fmt: skip

@@ -12,12 +12,12 @@ import z3
 from z3 import And, ForAll, Implies, Or
 
 from . import bss
-from .claims import Claim
-from .concrete_runs import P1, P2, P3, A, B, Step, overtaken, world_of
+from .claims import Theorem
+from .concrete_runs import P1, P2, P3, A, B, Step, interpretation_of, order_refutation
 from .conditions import Condition
-from .counting import NUMBERS, a, number
+from .counting import NUMBER_AXIOMS, a, number
 from .enabled import is_due, undelivered
-from .pasts import MESSAGES, d, dest, hb, m, p, sender, x
+from .pasts import MESSAGE_AXIOMS, d, dest, hb, m, p, sender, x
 from .safety import M1, RELIABLE, M, delivered_in_order, i, j, send_or_deliver, unsafe_reading, waiting_copy, with_pasts
 from .steps import Steps
 from .witnessed import WitnessedInduction
@@ -25,20 +25,20 @@ from .witnessed import WitnessedInduction
 S = bss.some_state()
 
 INDUCTION = WitnessedInduction(
-    "BSS", S, (*MESSAGES, *NUMBERS), bss.initial, with_pasts(bss.facts), send_or_deliver(bss.snd, bss.rcv)
+    "BSS", S, (*MESSAGE_AXIOMS, *NUMBER_AXIOMS), bss.initial, with_pasts(bss.facts), send_or_deliver(bss.snd, bss.rcv)
 )
-KNOWN = INDUCTION.hypotheses
-ASSUMED = (
+HYPOTHESES = INDUCTION.hypotheses
+ASSUMPTIONS = (
     RELIABLE,
     "one group: every message goes to all other processes; the own copy is delivered at the send (BSS-1a)",
 )
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     yield delivered_in_order("BSS: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
-    here = (*KNOWN, due)
+    here = (*HYPOTHESES, due)
     count = z3.If(a == sender(M), S.T(M, a) - 1, S.T(M, a))
     named = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == count)
     last = (S.senders.nth(a, count) == M1, count >= 1)
@@ -59,38 +59,38 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
     yield Condition("BSS: no send waits", sends, bss.snd(S, i, M, steps).guard)
 
 
-def exact(steps: Steps) -> Iterable[Condition]:
+def clocks_exact(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the clocks count exactly the messages in the causal past."""
     known = S.pasts.past(p, m) == (number(m) <= S.V(p, sender(m)))
-    yield Condition("BSS: V", (*KNOWN, S.pasts.sent(m)), known)
+    yield Condition("BSS: V", (*HYPOTHESES, S.pasts.sent(m)), known)
     known = Or(m == x, hb(m, x)) == (number(m) <= S.T(x, sender(m)))
-    yield Condition("BSS: T", (*KNOWN, S.pasts.sent(m), S.pasts.sent(x)), known)
+    yield Condition("BSS: T", (*HYPOTHESES, S.pasts.sent(m), S.pasts.sent(x)), known)
 
 
-def sends(process: z3.ExprRef, message: z3.ExprRef) -> Step[bss.BSS]:
+def send_step(process: z3.ExprRef, message: z3.ExprRef) -> Step[bss.BSS]:
     """Return the step in which `process` sends `message`."""
     return lambda s: bss.snd(s, process, message)
 
 
-def delivers(process: z3.ExprRef, message: z3.ExprRef, without: str) -> Step[bss.BSS]:
+def deliver_step(process: z3.ExprRef, message: z3.ExprRef, without: str) -> Step[bss.BSS]:
     """Return the step that delivers `message` while skipping the test labelled `without`."""
     return lambda s: bss.rcv(s, process, message, Steps(frozenset({without})))
 
 
 SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/README.md"
-CLAIMS = (
-    Claim("C-B-1-BSS", SOURCE, "BSS, one group: safety and liveness", (INDUCTION,), safe_and_live,
-          assumptions=ASSUMED, on_paper=("minimal", "fairness"), steps=bss.LABELS,
+THEOREMS = (
+    Theorem("C-B-1-BSS", SOURCE, "BSS, one group: safety and liveness", (INDUCTION,), safety_and_liveness,
+          assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=bss.LABELS,
           witness=waiting_copy("BSS", INDUCTION, bss.rcv),
           formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
-    Claim("C-BSS-ONE", SOURCE, "V[k] counts the broadcasts of k in the past, and T those and the message itself",
-          (INDUCTION,), exact, assumptions=ASSUMED),
-    unsafe_reading("BSS", ASSUMED, "BSS-5b", 4, overtaken(
-        INDUCTION, world_of(A=(3, {1, 2}), B=(1, {2, 3})),
-        [sends(P3, A), delivers(P1, A, "d1 others"), sends(P1, B), delivers(P2, B, "d1 others")],
+    Theorem("C-BSS-ONE", SOURCE, "V[k] counts the broadcasts of k in the past, and T those and the message itself",
+          (INDUCTION,), clocks_exact, assumptions=ASSUMPTIONS),
+    unsafe_reading("BSS", ASSUMPTIONS, "BSS-5b", 4, order_refutation(
+        INDUCTION, interpretation_of(A=(3, {1, 2}), B=(1, {2, 3})),
+        [send_step(P3, A), deliver_step(P1, A, "d1 others"), send_step(P1, B), deliver_step(P2, B, "d1 others")],
         "BSS-5b: P2 does not deliver B before A"), ("--dests", "broadcast")),
-    unsafe_reading("BSS", ASSUMED, "BSS-5c", 3, overtaken(
-        INDUCTION, world_of(A=(1, {2, 3}), B=(1, {2, 3})),
-        [sends(P1, A), sends(P1, B), delivers(P2, B, "d1 sender")],
+    unsafe_reading("BSS", ASSUMPTIONS, "BSS-5c", 3, order_refutation(
+        INDUCTION, interpretation_of(A=(1, {2, 3}), B=(1, {2, 3})),
+        [send_step(P1, A), send_step(P1, B), deliver_step(P2, B, "d1 sender")],
         "BSS-5c: P2 does not deliver B before A"), ("--dests", "broadcast")),
 )  # fmt: skip

@@ -45,9 +45,9 @@ from . import (
     ses_theorems,
     synchronous,
 )
-from .claims import Claim
+from .claims import Theorem
 
-FILES = (
+MODULES = (
     ks_constraints,
     ks_safety,
     ks_paths,
@@ -88,9 +88,9 @@ FILES = (
     histories_exact_theorems,
 )
 
-CLAIMS: tuple[Claim, ...] = tuple(claim for file in FILES for claim in file.CLAIMS)
+THEOREMS: tuple[Theorem, ...] = tuple(claim for file in MODULES for claim in file.THEOREMS)
 
-ON_PAPER = {
+NOT_MECHANISED = {
     "minimal": "a finite, non-empty set of messages has one that no other of them happened before",
     "maximal": "a finite, non-empty set of messages has one that happened before no other of them",
     "fairness": "a copy that can be received from some point on is received (weak fairness)",
@@ -119,7 +119,7 @@ OPEN: tuple[tuple[str, str], ...] = (
 """Claims about any number of processes that are neither proved nor refuted here, each with the reason."""
 
 
-def by_id(ids: tuple[str, ...]) -> tuple[Claim, ...]:
+def by_id(ids: tuple[str, ...]) -> tuple[Theorem, ...]:
     """Return the theorems with these ids, or all if `ids` is empty. Raises KeyError for an unknown id."""
-    known = {claim.id.lower(): claim for claim in CLAIMS}
-    return tuple(known[id.lower()] for id in ids) if ids else CLAIMS
+    known = {claim.id.lower(): claim for claim in THEOREMS}
+    return tuple(known[id.lower()] for id in ids) if ids else THEOREMS

@@ -13,11 +13,11 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Const, ForAll, Function, Implies, Not, Or
 
-from .claims import Claim, Refutation
-from .concrete_runs import started, world_of
+from .claims import Refutation, Theorem
+from .concrete_runs import interpretation_of, start_run
 from .conditions import Condition
 from .pasts import (
-    MESSAGES,
+    MESSAGE_AXIOMS,
     Bool,
     Message,
     Pasts,
@@ -34,7 +34,7 @@ from .pasts import (
     some_pasts,
     x,
 )
-from .relays import either
+from .relays import ite_pasts
 from .safety import SENDER_ORDER, M, delivered_in_order, i, j, one_message_among, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
@@ -79,7 +79,7 @@ def send(s: Centralised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS)
     return Action("request", guard, replace(s, pasts=s.pasts.after_send(i, M)))
 
 
-def send_itself(s: Centralised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def coordinator_send(s: Centralised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which the coordinator multicasts a message of its own."""
     guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), i == coordinator)
     return Action("own multicast", guard, multicast(replace(s, pasts=s.pasts.after_send(i, M)), M))
@@ -89,7 +89,7 @@ def serve(s: Centralised, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action c1, c3: the coordinator multicasts a process's next request and delivers its own copy."""
     fifo = steps("c1", ForAll([m], Implies(before(m, M), s.served(m))), BoolVal(True))
     guard = And(s.pasts.sent(M), Not(s.served(M)), fifo)
-    taken = either(dest(M, coordinator), s.pasts.after_delivery(coordinator, M), s.pasts)
+    taken = ite_pasts(dest(M, coordinator), s.pasts.after_delivery(coordinator, M), s.pasts)
     return Action("multicast", guard, multicast(replace(s, pasts=taken), M))
 
 
@@ -132,7 +132,7 @@ def facts(s: Centralised) -> list[tuple[str, z3.BoolRef]]:
 S = some_state()
 
 
-def is_served(s: Centralised, action: Action) -> list[tuple[str, z3.BoolRef]]:
+def serve_lemmas(s: Centralised, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Return the lemmas that the coordinator serves all messages in the past of M before M."""
     if action.name != "multicast":
         return []
@@ -142,55 +142,65 @@ def is_served(s: Centralised, action: Action) -> list[tuple[str, z3.BoolRef]]:
 INDUCTION = WitnessedInduction(
     "centralised",
     S,
-    MESSAGES,
+    MESSAGE_AXIOMS,
     initial,
     with_pasts(facts),
     lambda s, steps: (
         send(s, i, M, steps),
-        send_itself(s, i, M, steps),
+        coordinator_send(s, i, M, steps),
         serve(s, M, steps),
         receive(s, j, M, steps),
     ),
-    is_served,
+    serve_lemmas,
     small=lambda s: one_message_among(i, j, coordinator),
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that the next request and the next copy can advance."""
     delivered = S.pasts.delivered
     yield delivered_in_order("centralised: M is delivered before M'", INDUCTION)
     first = ForAll([m], Implies(before(m, M), S.served(m)))
     yield Condition("centralised: the next request can be served",
-                    (*KNOWN, S.pasts.sent(M), Not(S.served(M)), first), serve(S, M).guard)  # fmt: skip
+                    (*HYPOTHESES, S.pasts.sent(M), Not(S.served(M)), first), serve(S, M).guard)  # fmt: skip
     due = ForAll([m], Implies(And(S.ahead(m, M), dest(m, j)), delivered(j, m, j)))
-    copy = (*KNOWN, S.served(M), dest(M, j), Not(delivered(j, M, j)), due)
+    copy = (*HYPOTHESES, S.served(M), dest(M, j), Not(delivered(j, M, j)), due)
     yield Condition("centralised: the next copy can be delivered", copy, receive(S, j, M).guard)
 
 
-def overtaken() -> list[Condition]:
+def refute_unordered() -> list[Condition]:
     """Refute causal order without FIFO: the coordinator sends a to 3, then b to 2 and 3; 3 delivers b first."""
-    w = world_of(a=(1, {3}), b=(1, {2, 3}))
+    w = interpretation_of(a=(1, {3}), b=(1, {2, 3}))
     one, three, a, b = w.process(1), w.process(3), w.message("a"), w.message("b")
-    run = started(w, S, lambda s: And(initial(s), coordinator == one)).through([
-        lambda s: send_itself(s, one, a), lambda s: send_itself(s, one, b),
+    run = start_run(w, S, lambda s: And(initial(s), coordinator == one)).extend([
+        lambda s: coordinator_send(s, one, a), lambda s: coordinator_send(s, one, b),
         lambda s: receive(s, three, b, Steps(frozenset({"d1"}))),
     ])  # fmt: skip
     return [run.condition("KS-29 without FIFO channels: causal order", run.state.pasts.causal_order())]
 
 
-UNORDERED = ("centralised", "--channel", "unordered", "--processes", "3", "--sends", "3", "--property", "CausalOrder")
+UNORDERED_ARGS = (
+    "centralised",
+    "--channel",
+    "unordered",
+    "--processes",
+    "3",
+    "--sends",
+    "3",
+    "--property",
+    "CausalOrder",
+)
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, centralised"
-ASSUMED = (
+ASSUMPTIONS = (
     "no copy is lost or duplicated",
     "channels to and from the coordinator are FIFO (or numbered: KS-29seq d)",
     "no process sends to itself; everything goes through the coordinator (KS-29a)",
 )
-CLAIMS = (
-    Claim("C-KS-SC-CENTRAL", SOURCE, "centralised: causal order with no control information", (INDUCTION,),
-          safe_and_live, assumptions=ASSUMED, on_paper=("minimal", "fairness"), steps=LABELS,
+THEOREMS = (
+    Theorem("C-KS-SC-CENTRAL", SOURCE, "centralised: causal order with no control information", (INDUCTION,),
+          safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
           formula="causal order; the next request of a process can be served, the next copy to a process delivered"),
-    Claim("C-KS-SC-KS-29", "models/README.md", "centralised, over channels that are not FIFO: causal order",
-          assumptions=ASSUMED[:1] + ASSUMED[2:], refutation=Refutation(overtaken, UNORDERED, 3)),
+    Theorem("C-KS-SC-KS-29", "models/README.md", "centralised, over channels that are not FIFO: causal order",
+          assumptions=ASSUMPTIONS[:1] + ASSUMPTIONS[2:], refutation=Refutation(refute_unordered, UNORDERED_ARGS, 3)),
 )  # fmt: skip

@@ -17,7 +17,7 @@ from .conditions import Condition
 from .steps import ALL_STEPS, Action, Steps
 
 State = TypeVar("State")
-Named = Sequence[tuple[str, z3.BoolRef]]
+NamedFormulas = Sequence[tuple[str, z3.BoolRef]]
 
 
 @dataclass(frozen=True)
@@ -31,11 +31,11 @@ class Induction(Generic[State]):
 
     name: str
     state: State
-    given: Named
+    given: NamedFormulas
     initial: Callable[[State], z3.BoolRef]
-    invariant: Callable[[State], Named]
+    invariant: Callable[[State], NamedFormulas]
     actions: Callable[[State, Steps], Sequence[Action]]
-    lemmas: Callable[[State, Action], Named] = lambda state, action: ()
+    lemmas: Callable[[State, Action], NamedFormulas] = lambda state, action: ()
 
     @property
     def hypotheses(self) -> tuple[z3.BoolRef, ...]:
@@ -80,7 +80,7 @@ class Refutation:
 
 
 @dataclass(frozen=True)
-class Claim:
+class Theorem:
     """A statement of a paper or about precede, with its proof for any number of processes and messages.
 
     `statement` paraphrases the source; `formula` describes what is proved, if that differs. `rests_on` lists the
@@ -127,7 +127,7 @@ class Paper:
         statement: str,
         conditions: Callable[[Steps], Iterable[Condition]] = lambda steps: (),
         **more: Any,
-    ) -> Claim:
-        """Return the claim stated at `place` in the paper, such as "Lemma 2"; `more` are further fields of `Claim`."""
+    ) -> Theorem:
+        """Return the claim stated at `place` in the paper, such as "Lemma 2"; `more` are further fields of `Theorem`."""
         more = {"rests_on": self.rests_on, "assumptions": self.assumptions, **more}
-        return Claim(id, f"{self.citation}, {place}", statement, conditions=conditions, **more)
+        return Theorem(id, f"{self.citation}, {place}", statement, conditions=conditions, **more)

@@ -13,10 +13,10 @@ from typing import Any, Generic, TypeVar
 import z3
 from z3 import Const, Consts
 
-from .claims import Induction, Named
+from .claims import Induction, NamedFormulas
 from .conditions import Condition
-from .grounding import closed, distinct, functions, grounded, name_state
-from .pasts import MESSAGES, Message, Process, before, dest, latest_before, newest_before, sender
+from .grounding import distinct, ground, name_state, range_axioms, state_symbols
+from .pasts import MESSAGE_AXIOMS, Message, Process, before, dest, latest_before, newest_before, sender
 from .steps import Action
 
 State = TypeVar("State")
@@ -24,11 +24,11 @@ Step = Callable[[State], Action]
 """A step of a script: a function from any state to an action, whose guard need not hold."""
 P1, P2, P3 = Consts("P1 P2 P3", Process)
 A, B, C = Consts("A B C", Message)
-"""The processes of a `World`, and its messages if it gives them these names."""
+"""The processes of a `Interpretation`, and its messages if it gives them these names."""
 
 
 @dataclass(frozen=True)
-class World:
+class Interpretation:
     """A finite interpretation (`world`): the number of processes, and each message's (sender, destinations) by name, in
     timestamp order. `others` holds the elements of further sorts."""
 
@@ -53,7 +53,7 @@ class World:
         found = {Process: processes, Message: messages, z3.IntSort(): numbers}
         return found | {sort: list(some) for sort, some in self.others.items()}
 
-    def given(self, formulas: Named = MESSAGES) -> list[z3.BoolRef]:
+    def axioms(self, formulas: NamedFormulas = MESSAGE_AXIOMS) -> list[z3.BoolRef]:
         """Return formulas that define the messages and close the domain, and the grounded `formulas`."""
         known = distinct(self.universe)
         names = list(self.sends)
@@ -65,19 +65,19 @@ class World:
             for other, later in enumerate(names):
                 is_before = place < other and self.sends[later][0] == source
                 known.append(before(M, self.message(later)) == is_before)
-        known += [self.grounded(formula) for _, formula in formulas]
-        return [*known, *closed(newest_before, self.universe), *closed(latest_before, self.universe)]
+        known += [self.ground(formula) for _, formula in formulas]
+        return [*known, *range_axioms(newest_before, self.universe), *range_axioms(latest_before, self.universe)]
 
-    def grounded(self, formula: z3.ExprRef) -> z3.ExprRef:
+    def ground(self, formula: z3.ExprRef) -> z3.ExprRef:
         """Return the formula with its quantifiers expanded over this domain."""
-        return grounded(formula, self.universe)
+        return ground(formula, self.universe)
 
 
 @dataclass(frozen=True)
 class Run(Generic[State]):
     """A prefix of a run: its last state, its length, and formulas that are satisfiable if it is possible."""
 
-    world: World
+    world: Interpretation
     template: State
     state: State
     formulas: tuple[z3.BoolRef, ...]
@@ -87,10 +87,10 @@ class Run(Generic[State]):
         """Return the run extended by one step."""
         taken = action(self.state)
         after, definitions = name_state(self.world.universe, self.template, taken.after, self.steps + 1)
-        formulas = (*self.formulas, self.world.grounded(taken.guard), *definitions)
+        formulas = (*self.formulas, self.world.ground(taken.guard), *definitions)
         return replace(self, state=after, formulas=formulas, steps=self.steps + 1)
 
-    def through(self, steps: Iterable[Step[State]]) -> Run[State]:
+    def extend(self, steps: Iterable[Step[State]]) -> Run[State]:
         """Return the run extended by these steps."""
         run = self
         for step in steps:
@@ -99,29 +99,32 @@ class Run(Generic[State]):
 
     def condition(self, name: str, goal: z3.BoolRef) -> Condition:
         """Return the verification condition that `goal` holds at the end of the run, if it is possible."""
-        return Condition(name, self.formulas, self.world.grounded(goal))
+        return Condition(name, self.formulas, self.world.ground(goal))
 
 
-def world_of(**sends: tuple[int, set[int]]) -> World:
+def interpretation_of(**sends: tuple[int, set[int]]) -> Interpretation:
     """Return an interpretation with three processes, each message given as name=(sender, destinations)."""
-    return World(3, {name: (source, frozenset(dests)) for name, (source, dests) in sends.items()})
+    return Interpretation(3, {name: (source, frozenset(dests)) for name, (source, dests) in sends.items()})
 
 
-def started(
-    world: World, template: State, initial: Callable[[State], z3.BoolRef], given: Named = MESSAGES
+def start_run(
+    world: Interpretation,
+    template: State,
+    initial: Callable[[State], z3.BoolRef],
+    given: NamedFormulas = MESSAGE_AXIOMS,
 ) -> Run[State]:
     """Return the run of no steps. `given` are the axioms about messages."""
-    values = [formula for function in functions(template) for formula in closed(function, world.universe)]
-    return Run(world, template, template, (*world.given(given), *values, world.grounded(initial(template))))
+    values = [formula for function in state_symbols(template) for formula in range_axioms(function, world.universe)]
+    return Run(world, template, template, (*world.axioms(given), *values, world.ground(initial(template))))
 
 
-def overtaken(
-    induction: Induction[Any], world: World, steps: Sequence[Step[Any]], name: str, given: Named = ()
+def order_refutation(
+    induction: Induction[Any], world: Interpretation, steps: Sequence[Step[Any]], name: str, given: NamedFormulas = ()
 ) -> Callable[[], list[Condition]]:
     """Return a function that builds the condition to refute: these steps preserve causal order."""
 
     def conditions() -> list[Condition]:
-        run = started(world, induction.state, induction.initial, (*induction.given, *given)).through(steps)
+        run = start_run(world, induction.state, induction.initial, (*induction.given, *given)).extend(steps)
         return [run.condition(name, run.state.pasts.causal_order())]
 
     return conditions

@@ -14,7 +14,7 @@ import z3
 
 from .answering import Undecided, has_model
 
-SECONDS = 30.0
+TIMEOUT_SECONDS = 30.0
 """The time limit for one condition."""
 
 SEEDS = (0, 1, 2)
@@ -31,7 +31,7 @@ class Condition:
 
 
 @dataclass(frozen=True)
-class Answer:
+class ConditionResult:
     """Z3's verdict on a condition with one seed: proved, refuted (with a model) or open."""
 
     condition: str
@@ -41,34 +41,34 @@ class Answer:
     model: z3.ModelRef | None = field(default=None, repr=False, compare=False)
 
 
-def decide(condition: Condition, seed: int = 0, seconds: float = SECONDS) -> Answer:
+def decide(condition: Condition, seed: int = 0, seconds: float = TIMEOUT_SECONDS) -> ConditionResult:
     """Decide a condition with one seed. A goal that is literally a hypothesis needs no solver call.
 
     Ctrl-C raises KeyboardInterrupt.
     """
     started = time.perf_counter()
     if any(condition.goal.eq(known) for known in condition.hypotheses):
-        return Answer(condition.name, "proved", seed, time.perf_counter() - started)
-    solver = _solver((*condition.hypotheses, z3.Not(condition.goal)), seed, seconds)
+        return ConditionResult(condition.name, "proved", seed, time.perf_counter() - started)
+    solver = _fresh_solver((*condition.hypotheses, z3.Not(condition.goal)), seed, seconds)
     model = None
     try:
         verdict = "refuted" if has_model(solver) else "proved"
         model = solver.model() if verdict == "refuted" else None
     except Undecided:
         verdict = "open"
-    return Answer(condition.name, verdict, seed, time.perf_counter() - started, model)
+    return ConditionResult(condition.name, verdict, seed, time.perf_counter() - started, model)
 
 
-def satisfiable(formulas: Iterable[z3.BoolRef], seed: int = 0, seconds: float = SECONDS) -> z3.ModelRef | None:
+def find_model(formulas: Iterable[z3.BoolRef], seed: int = 0, seconds: float = TIMEOUT_SECONDS) -> z3.ModelRef | None:
     """Return a model of the formulas, which shows that they are consistent, or None if Z3 finds none."""
-    solver = _solver(formulas, seed, seconds)
+    solver = _fresh_solver(formulas, seed, seconds)
     try:
         return solver.model() if has_model(solver) else None
     except Undecided:
         return None
 
 
-def _solver(formulas: Iterable[z3.BoolRef], seed: int, seconds: float) -> z3.Solver:
+def _fresh_solver(formulas: Iterable[z3.BoolRef], seed: int, seconds: float) -> z3.Solver:
     """Return a solver for the formulas in a new Z3 context. Z3 numbers terms in order of creation, so in a shared
     context the time of a proof would depend on earlier queries."""
     context = z3.Context()

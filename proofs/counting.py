@@ -24,11 +24,11 @@ index = Function("index", Message, Process, Int)
 number = Function("number", Message, Int)
 """number(m): the position of m among all messages of its sender, from 1."""
 
-INDICES = (
+INDEX_AXIOMS = (
     ("a channel's messages are ordered as their sender's",
      ForAll([m, n, d], Implies(And(before(m, n), dest(m, d), dest(n, d)), index(m, d) < index(n, d)))),
 )  # fmt: skip
-NUMBERS = (
+NUMBER_AXIOMS = (
     ("a sender's messages are numbered in their order",
      ForAll([m, n], before(m, n) == And(sender(m) == sender(n), number(m) < number(n)))),
 )  # fmt: skip
@@ -40,7 +40,7 @@ def larger(left: z3.ArithRef, right: z3.ArithRef) -> z3.ArithRef:
 
 
 @dataclass(frozen=True)
-class Channels:
+class ChannelCounts:
     """Ghost counters per channel. count(a, d): the messages sent from a to d. nth(a, d, v): the v-th of them."""
 
     count: Number
@@ -54,9 +54,9 @@ class Channels:
         """Return the formula: M has the next index on each channel from i to a destination of M."""
         return ForAll([d], Implies(dest(M, d), index(M, d) == self.count(i, d) + 1))
 
-    def after_send(self, i: z3.ExprRef, M: z3.ExprRef) -> Channels:
+    def after_send(self, i: z3.ExprRef, M: z3.ExprRef) -> ChannelCounts:
         """Return the counters after i sends M."""
-        return Channels(
+        return ChannelCounts(
             lambda a, d: If(And(a == i, dest(M, d)), self.count(a, d) + 1, self.count(a, d)),
             lambda a, d, v: If(And(a == i, dest(M, d), v == self.count(a, d) + 1), M, self.nth(a, d, v)),
         )
@@ -75,7 +75,7 @@ class Channels:
 
 
 @dataclass(frozen=True)
-class Senders:
+class SenderCounts:
     """Ghost counters per sender. count(a): the messages sent by a. nth(a, v): the v-th of them."""
 
     count: Number
@@ -89,9 +89,9 @@ class Senders:
         """Return the formula: M has the next number of sender i."""
         return number(M) == self.count(i) + 1
 
-    def after_send(self, i: z3.ExprRef, M: z3.ExprRef) -> Senders:
+    def after_send(self, i: z3.ExprRef, M: z3.ExprRef) -> SenderCounts:
         """Return the counters after i sends M."""
-        return Senders(
+        return SenderCounts(
             lambda a: If(a == i, self.count(a) + 1, self.count(a)),
             lambda a, v: If(And(a == i, v == self.count(a) + 1), M, self.nth(a, v)),
         )
@@ -108,11 +108,11 @@ class Senders:
         ]  # fmt: skip
 
 
-def some_channels() -> Channels:
+def some_channels() -> ChannelCounts:
     """Return arbitrary channel counters, made of uninterpreted functions."""
-    return Channels(Function("count", Process, Process, Int), Function("nth", Process, Process, Int, Message))
+    return ChannelCounts(Function("count", Process, Process, Int), Function("nth", Process, Process, Int, Message))
 
 
-def some_senders() -> Senders:
+def some_senders() -> SenderCounts:
     """Return arbitrary sender counters, made of uninterpreted functions."""
-    return Senders(Function("sends", Process, Int), Function("nth_of", Process, Int, Message))
+    return SenderCounts(Function("sends", Process, Int), Function("nth_of", Process, Int, Message))

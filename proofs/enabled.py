@@ -18,7 +18,7 @@ def is_due(pasts: Pasts, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     return And(undelivered(pasts, j, M), ForAll([m], Implies(And(hb(m, M), dest(m, j)), pasts.delivered(j, m, j))))
 
 
-def waits(pasts: Pasts, j: z3.ExprRef, M: z3.ExprRef, guard: z3.BoolRef) -> tuple[z3.BoolRef, ...]:
+def waiting_formulas(pasts: Pasts, j: z3.ExprRef, M: z3.ExprRef, guard: z3.BoolRef) -> tuple[z3.BoolRef, ...]:
     """Return formulas for a non-vacuity check: M waits at j, with at most two processes and two messages."""
     other, first = z3.Const("other", Process), z3.Const("first", Message)
     few = (ForAll([p], Or(p == j, p == other)), ForAll([m], Or(m == M, m == first)))

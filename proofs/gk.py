@@ -31,9 +31,9 @@ from .semantic_pasts import (
     f,
     g,
     happens_before,
+    has_kind,
     index,
     is_send,
-    kind,
     latest_number,
     may_happen,
     mcv,
@@ -142,7 +142,7 @@ def local_event(s: GK, i: z3.ExprRef, F: z3.ExprRef, sends: bool, variant: Varia
         SC=lambda y, k, d: If(y == F, steps("E6", CONC(k, d), nothing), s.SC(y, k, d)) if sends else s.SC(y, k, d),
     )
     name = "send" if sends else "internal event"
-    return Action(name, And(may_happen(s.pasts, i, F, pasts), kind(F, name)), after)
+    return Action(name, And(may_happen(s.pasts, i, F, pasts), has_kind(F, name)), after)
 
 
 def in_transit(s: GK, j: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
@@ -158,7 +158,7 @@ def ready(s: GK, j: z3.ExprRef, x: z3.ExprRef, variant: Variant) -> z3.BoolRef:
     return enough
 
 
-def oldest(s: GK, j: z3.ExprRef, x: z3.ExprRef, variant: Variant) -> z3.BoolRef:
+def channel_allows(s: GK, j: z3.ExprRef, x: z3.ExprRef, variant: Variant) -> z3.BoolRef:
     """Return the channel's guarantee: x is its oldest message, or (fifo) its oldest ready message."""
     older = And(in_transit(s, j, y), proc(y) == proc(x), num(y) < num(x))
     if variant.channel == "fifo-delivery":
@@ -198,12 +198,14 @@ def receive(s: GK, j: z3.ExprRef, F: z3.ExprRef, x: z3.ExprRef, variant: Variant
         SP=s.SP,
         SC=s.SC,
     )
-    event = And(may_happen(s.pasts, j, F, pasts), kind(F, "delivery"), of(F) == x)
-    guard = And(in_transit(s, j, x), steps("R1", ready(s, j, x, variant), BoolVal(True)), oldest(s, j, x, variant))
+    event = And(may_happen(s.pasts, j, F, pasts), has_kind(F, "delivery"), of(F) == x)
+    guard = And(
+        in_transit(s, j, x), steps("R1", ready(s, j, x, variant), BoolVal(True)), channel_allows(s, j, x, variant)
+    )
     return Action("delivery", And(event, guard), after)
 
 
-def counts(s: GK) -> list[tuple[str, z3.BoolRef]]:
+def counter_facts(s: GK) -> list[tuple[str, z3.BoolRef]]:
     """Return the conjuncts that PREV + CONC and SP + SC count the causal past, in every variant."""
     pasts = s.pasts
     first = And(pasts.happened(x), to(x, d))
@@ -213,7 +215,7 @@ def counts(s: GK) -> list[tuple[str, z3.BoolRef]]:
         ("PREV and CONC count messages sent",
          ForAll([p, k, d], And(s.PREV(p, k, d) >= 0, s.CONC(p, k, d) >= 0, total <= pasts.count(k, d)))),
         ("SP and SC count messages sent",
-         ForAll([f, k, d], Implies(sends(s, f),
+         ForAll([f, k, d], Implies(has_sent(s, f),
                                    And(s.SP(f, k, d) >= 0, s.SC(f, k, d) >= 0, carried <= pasts.count(k, d))))),
         ("PREV and CONC count the messages of the past",
          ForAll([p, x, d], Implies(first, (index(x, d) <= s.PREV(p, proc(x), d) + s.CONC(p, proc(x), d))
@@ -221,20 +223,20 @@ def counts(s: GK) -> list[tuple[str, z3.BoolRef]]:
         ("PREV and CONC count all own messages",
          ForAll([p, d], Implies(d != p, s.PREV(p, p, d) + s.CONC(p, p, d) == pasts.count(p, d)))),
         ("SP and SC count the own messages before",
-         ForAll([f, d], Implies(And(sends(s, f), to(f, d)),
+         ForAll([f, d], Implies(And(has_sent(s, f), to(f, d)),
                                 s.SP(f, proc(f), d) + s.SC(f, proc(f), d) == index(f, d) - 1))),
         ("SP and SC count the messages of the past",
-         ForAll([f, x, d], Implies(And(first, sends(s, f)),
+         ForAll([f, x, d], Implies(And(first, has_sent(s, f)),
                                    (index(x, d) <= s.SP(f, proc(x), d) + s.SC(f, proc(x), d)) == before))),
     ]  # fmt: skip
 
 
-def sends(s: GK, f: z3.ExprRef) -> z3.BoolRef:
+def has_sent(s: GK, f: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: f is a send event that has happened."""
     return And(s.pasts.happened(f), is_send(f))
 
 
-def deliveries(s: GK, variant: Variant) -> list[tuple[str, z3.BoolRef]]:
+def delivery_facts(s: GK, variant: Variant) -> list[tuple[str, z3.BoolRef]]:
     """Return the conjuncts about deliveries that follow from R1 and the channel."""
     first = And(s.pasts.happened(x), to(x, d))
     semantic = And(s.pasts.delivered(d, f), sem(x, f), to(x, d))
@@ -254,15 +256,15 @@ def facts_of_figure_3(s: GK) -> list[tuple[str, z3.BoolRef]]:
     sent, in_PREV = And(pasts.happened(x), to(x, d)), index(x, d) <= s.PREV(p, proc(x), d)
     local = And(pasts.happened(g), proc(g) == p, num(g) <= mine, Or(x == g, happens_before(x, g)))
     itself = And(proc(x) == p, num(x) == mine)
-    same = And(sends(s, e), sends(s, f), proc(e) == proc(f), num(e) < num(f))
+    same = And(has_sent(s, e), has_sent(s, f), proc(e) == proc(f), num(e) < num(f))
     return [
         ("known is a number of an event", ForAll([p], And(mine >= 0, mine <= pasts.ECV(p, p)))),
         ("PREV counts what events up to known depend on", ForAll([p, g, x, d], Implies(And(sent, local),
                                                                                      Or(in_PREV, itself)))),
         ("SP counts what a send depends on",
-         ForAll([f, x, d], Implies(And(sends(s, f), sem(x, f), to(x, d)),
+         ForAll([f, x, d], Implies(And(has_sent(s, f), sem(x, f), to(x, d)),
                                    Or(index(x, d) <= s.SP(f, proc(x), d), proc(x) == proc(f))))),
-        ("SP does not exceed PREV", ForAll([f, k, d], Implies(sends(s, f), s.SP(f, k, d) <= s.PREV(proc(f), k, d)))),
+        ("SP does not exceed PREV", ForAll([f, k, d], Implies(has_sent(s, f), s.SP(f, k, d) <= s.PREV(proc(f), k, d)))),
         ("SP of a sender grows", ForAll([e, f, k, d], Implies(same, s.SP(e, k, d) <= s.SP(f, k, d)))),
     ]  # fmt: skip
 
@@ -275,12 +277,12 @@ def facts_of_lemmas(s: GK) -> list[tuple[str, z3.BoolRef]]:
         ("PREV counts the messages up to MCV",
          ForAll([p, x, d], Implies(sent, (index(x, d) <= s.PREV(p, proc(x), d)) == (num(x) <= pasts.MCV(p, proc(x)))))),
         ("SP counts the messages up to MCV",
-         ForAll([f, x, d], Implies(And(sent, sends(s, f), x != f),
+         ForAll([f, x, d], Implies(And(sent, has_sent(s, f), x != f),
                                    (index(x, d) <= s.SP(f, proc(x), d)) == (num(x) <= mcv(f, proc(x)))))),
         ("SP leaves out the message itself",
-         ForAll([f, d], Implies(And(sends(s, f), to(f, d)), s.SP(f, proc(f), d) < index(f, d)))),
+         ForAll([f, d], Implies(And(has_sent(s, f), to(f, d)), s.SP(f, proc(f), d) < index(f, d)))),
         ("and no other, if the message is in MC",
-         ForAll([f, d], Implies(And(sends(s, f), to(f, d), num(f) <= mcv(f, proc(f))),
+         ForAll([f, d], Implies(And(has_sent(s, f), to(f, d), num(f) <= mcv(f, proc(f))),
                                 s.SP(f, proc(f), d) == index(f, d) - 1))),
     ]  # fmt: skip
 

@@ -12,11 +12,11 @@ import z3
 from z3 import And, Consts, ForAll, Function, If, Implies, Not
 
 from . import gk
-from .claims import Claim, Paper, Refutation
+from .claims import Paper, Refutation, Theorem
 from .conditions import Condition
 from .counting import Int
 from .gk_runs import EVERY_STEP, Script, delivery, event, send
-from .lemmas import InductionByLemmas
+from .lemmas import SmallInduction
 from .pasts import Process, d, p, q
 from .semantic_pasts import (
     Event,
@@ -25,17 +25,17 @@ from .semantic_pasts import (
     after_local_event,
     depends_after,
     ecv,
-    facts_of_pasts,
     happens_before,
+    has_kind,
     initially,
     is_delivery,
-    kind,
     latest,
     latest_number,
     may_happen,
     mcv,
     num,
     of,
+    pasts_invariant,
     proc,
     sem,
     some_pasts,
@@ -49,7 +49,7 @@ i, j = Consts("i j", Process)
 E, F, X = Consts("E F X", Event)
 
 
-class PastsInduction(InductionByLemmas[SemanticPasts]):
+class PastsInduction(SmallInduction[SemanticPasts]):
     """An induction whose non-vacuity check is a run of Figure 3 with every kind of event."""
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
@@ -62,21 +62,21 @@ def actions(s: SemanticPasts, steps: Steps) -> Sequence[Action]:
 
     def local(name: str) -> Action:
         after = after_local_event(s, i, F, name == "send", steps)
-        return Action(name, And(may_happen(s, i, F, after), kind(F, name)), after)
+        return Action(name, And(may_happen(s, i, F, after), has_kind(F, name)), after)
 
     after = after_delivery(s, j, F, X, steps)
     new = And(s.happened(X), to(X, j), Not(s.delivered(j, X)))
-    guard = And(may_happen(s, j, F, after), kind(F, "delivery"), of(F) == X, new)
+    guard = And(may_happen(s, j, F, after), has_kind(F, "delivery"), of(F) == X, new)
     return local("send"), local("internal event"), Action("delivery", guard, after)
 
 
-PASTS = PastsInduction("GK events", S, (), initially, facts_of_pasts, actions)
-KNOWN = PASTS.hypotheses
+PASTS = PastsInduction("GK events", S, (), initially, pasts_invariant, actions)
+HYPOTHESES = PASTS.hypotheses
 
 
 def local_events(steps: Steps) -> Iterable[tuple[Action, tuple[z3.BoolRef, ...]]]:
     """Return the send and the internal event F, each with the hypotheses under which it happens."""
-    return [(action, (*KNOWN, action.guard)) for action in actions(S, steps)[:2]]
+    return [(action, (*HYPOTHESES, action.guard)) for action in actions(S, steps)[:2]]
 
 
 def proposition_1(steps: Steps) -> Iterable[Condition]:
@@ -86,23 +86,23 @@ def proposition_1(steps: Steps) -> Iterable[Condition]:
     meets = ForAll([x], Implies(sem(x, F), num(x) <= vector(proc(x))))
     sent = And(happens_before(x, F), to(x, d), num(x) <= vector(proc(x)))
     in_order = ForAll([x, d], Implies(And(S.delivered(d, F), sent), S.delivered(d, x)))
-    hypotheses = (*KNOWN, S.happened(F), meets, in_order, S.delivered(j, F), sem(X, F), to(X, j))
+    hypotheses = (*HYPOTHESES, S.happened(F), meets, in_order, S.delivered(j, F), sem(X, F), to(X, j))
     yield Condition("GK P1", hypotheses, S.delivered(j, X))
 
 
 def lemma_1(steps: Steps) -> Iterable[Condition]:
     """Yield Lemma 1 for sends and internal events, and MCV <= ECV for all events."""
-    yield Condition("GK L1: containment", KNOWN, ForAll([p, q], S.MCV(p, q) <= S.ECV(p, q)))
+    yield Condition("GK L1: containment", HYPOTHESES, ForAll([p, q], S.MCV(p, q) <= S.ECV(p, q)))
     for action, known in local_events(steps):
         yield Condition(f"GK L1: {action.name}", (*known, sem(E, F)), num(E) <= action.after.MCV(i, proc(E)))
 
 
-def lemma_1_at_the_delivery() -> list[Condition]:
+def refute_lemma_1() -> list[Condition]:
     """Refute Lemma 1 at a delivery: 2 delivers a message of 1 whose send depends on nothing."""
     script = Script(2, {"x": send(1, 2), "r": delivery(2, "x")})
     run, r = script.run(gk.FIGURE_3), event("r")
     within = ForAll([x], Implies(sem(x, r), num(x) <= mcv(r, proc(x))))
-    return [Condition("GK L1: refuted", run.formulas, run.after(lambda s: within))]
+    return [Condition("GK L1: refuted", run.formulas, run.at_end(lambda s: within))]
 
 
 def definitions_agree(steps: Steps) -> Iterable[Condition]:
@@ -117,7 +117,7 @@ def definitions_agree(steps: Steps) -> Iterable[Condition]:
         )
 
 
-def latest_suffices(steps: Steps) -> Iterable[Condition]:
+def property_1(steps: Steps) -> Iterable[Condition]:
     """Yield Property 1: testing the latest local dependency is equivalent to Definition 5.2, and a process can compute
     the new vectors from its own two and those on the copy."""
     for action, known in local_events(steps):
@@ -130,13 +130,13 @@ def latest_suffices(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"GK PR1: {action.name}: MCV", known, mcv(F, q) == If(moved, ECV, S.MCV(i, q)))
     delivered = actions(S, steps)[2]
     largest = If(S.MCV(j, q) >= mcv(X, q), S.MCV(j, q), mcv(X, q))
-    yield Condition("GK PR1: delivery: MCV", (*KNOWN, delivered.guard), mcv(F, q) == largest)
+    yield Condition("GK PR1: delivery: MCV", (*HYPOTHESES, delivered.guard), mcv(F, q) == largest)
     own, theirs = S.ECV(j, q) + If(q == j, 1, 0), ecv(X, q)
     largest = If(own >= theirs, own, theirs)
-    yield Condition("GK PR1: delivery: ECV", (*KNOWN, delivered.guard), ecv(F, q) == largest)
+    yield Condition("GK PR1: delivery: ECV", (*HYPOTHESES, delivered.guard), ecv(F, q) == largest)
 
 
-def MCV_alone() -> list[Condition]:
+def refute_without_ECV() -> list[Condition]:
     """Refute that MCV can be computed without ECV. Two events can agree on MCV and the latest dependency and differ in
     ECV: a process's second event, which depends on its first, may be a send or a delivery."""
     MCV, ECV1, ECV2 = (Function(name, Process, Int) for name in ("MCV_before", "ECV_1", "ECV_2"))
@@ -146,42 +146,42 @@ def MCV_alone() -> list[Condition]:
     return [Condition("GK PR1: refuted", (contained, latest_number(F) < ECV1(i)), first == second)]
 
 
-def prefix(steps: Steps) -> Iterable[Condition]:
+def closed_prefix(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the prefix MC has the sends of its deliveries, and MCV is a maximum of ECVs."""
-    known = (*KNOWN, S.happened(F), is_delivery(F), num(F) <= S.MCV(p, proc(F)))
+    known = (*HYPOTHESES, S.happened(F), is_delivery(F), num(F) <= S.MCV(p, proc(F)))
     yield Condition("GK DS: sends of deliveries", known, num(of(F)) <= S.MCV(p, proc(of(F))))
     top = S.source(p, q)
     r = z3.Const("r", Process)
     is_maximum = And(S.past(p, top), ecv(top, q) == S.MCV(p, q), ForAll([r], ecv(top, r) <= S.MCV(p, r)))
-    yield Condition("GK DS: a maximum", (*KNOWN, S.MCV(p, q) > 0), is_maximum)
+    yield Condition("GK DS: a maximum", (*HYPOTHESES, S.MCV(p, q) > 0), is_maximum)
 
 
-SEMANTIC = "Gambhire, Kshemkalyani 2000, "
+PAPER = "Gambhire, Kshemkalyani 2000, "
 NO_SELF = "no process sends to itself (GK-13a)"
-claim = Paper("Gambhire, Kshemkalyani 2000", (PASTS,), (NO_SELF,)).claim
-CLAIMS = (
-    claim("C-GK-P1", "Proposition 1",
+make_theorem = Paper("Gambhire, Kshemkalyani 2000", (PASTS,), (NO_SELF,)).claim
+THEOREMS = (
+    make_theorem("C-GK-P1", "Proposition 1",
           "if the messages of the first MCV(e)[j] events of each j are delivered in happens-before order with respect "
           "to messages sent at e, then all messages of the past of e are delivered in semantic order with respect to "
           "them", proposition_1),
-    claim("C-GK-L1", "Lemma 1",
+    make_theorem("C-GK-L1", "Lemma 1",
           "Definition 5 meets Definition 3: containment, and e_j^l ->s e_i^k implies l <= MCV(e_i^k)[j]", lemma_1,
           steps=("Definition 5.2",),
-          refutation=Refutation(lemma_1_at_the_delivery,
+          refutation=Refutation(refute_lemma_1,
                                 ("gk", "--sends", "1", "--dests", "unicast", "--property", "C-GK-L1"), 2),
           repaired="at sends and internal events (GK-6b); containment at all events"),
-    claim("C-GK-D45", "Definitions 4 and 5", "Definitions 4 and 5 define the same MCV", definitions_agree),
-    claim("C-GK-DS", "between Definitions 4 and 5",
-          "if Deliver(M) is in the MC of an event, so is Send(M); MCV is a maximum of ECVs of past events", prefix,
+    make_theorem("C-GK-D45", "Definitions 4 and 5", "Definitions 4 and 5 define the same MCV", definitions_agree),
+    make_theorem("C-GK-DS", "between Definitions 4 and 5",
+          "if Deliver(M) is in the MC of an event, so is Send(M); MCV is a maximum of ECVs of past events", closed_prefix,
           steps=("Definition 5.3",)),
-    claim("C-GK-PR1", "Property 1",
+    make_theorem("C-GK-PR1", "Property 1",
           "MCV at a send requires MCV of the previous local event and the latest local dependency; at a delivery "
-          "also MCV of the send, which can be piggybacked", latest_suffices, steps=("Definition 5.2", "Definition 5.3"),
+          "also MCV of the send, which can be piggybacked", property_1, steps=("Definition 5.2", "Definition 5.3"),
           formula="a process that knows the ECV of its events, which takes that of the send at a delivery, needs no "
           "more (GK-5c)"),
-    Claim("GK-5b", SEMANTIC + "Property 1, in one reading",
+    Theorem("GK-5b", PAPER + "Property 1, in one reading",
           "what Property 1 names is enough to compute MCV, without ECV on messages",
-          refutation=Refutation(MCV_alone, ("gk", "--sends", "3", "--dests", "unicast", "--reading", "GK-5b",
+          refutation=Refutation(refute_without_ECV, ("gk", "--sends", "3", "--dests", "unicast", "--reading", "GK-5b",
                                             "--property", "C-GK-PR1"), 3),
           repaired="with ECV as well: C-GK-PR1"),
 )  # fmt: skip

@@ -112,7 +112,7 @@ def in_transit(s: GKKS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     return And(s.pasts.sent(M), dest(M, j), Not(s.has(j, M)))
 
 
-def has_last(among: Relation, last: z3.ExprRef) -> z3.BoolRef:
+def is_maximal(among: Relation, last: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: if `among` is not empty, `last` is a member that happened before no other.
 
     Every finite set has such a message, so this excludes no run.
@@ -120,7 +120,7 @@ def has_last(among: Relation, last: z3.ExprRef) -> z3.BoolRef:
     return ForAll([m], Implies(among(m), And(among(last), Not(hb(last, m)))))
 
 
-def merged(A: Log, B: Log) -> Log:
+def merge_logs(A: Log, B: Log) -> Log:
     """Merge two logs (g8), intersecting the destinations of messages that both know."""
     return Log(
         lambda m: Or(A.knows(m), B.knows(m)),
@@ -134,14 +134,14 @@ def receive(s: GKKS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
     def without_delivered(L: Log) -> Log:
         return Log(L.knows, lambda m, d: And(L.D(m, d), Not(And(d == j, Or(m == M, s.has(j, m))))))
 
-    PREV = merged(s.log("PREV", j), s.log("SP", M))
-    LOG = steps("g8 LOG", merged(s.log("LOG", j), s.log("SL", M)), s.log("LOG", j))
+    PREV = merge_logs(s.log("PREV", j), s.log("SP", M))
+    LOG = steps("g8 LOG", merge_logs(s.log("LOG", j), s.log("SL", M)), s.log("LOG", j))
     after = s.with_log("PREV", j, without_delivered(PREV)).with_log("LOG", j, without_delivered(LOG))
     guard = And(
         in_transit(s, j, M),
         steps("g6", ready(s, j, M), BoolVal(True)),
         ForAll([n], Implies(And(before(n, M), in_transit(s, j, n)), Not(ready(s, j, n)))),
-        has_last(lambda m: And(s.SP(M, m), in_transit(s, j, m)), last_missing(M, j)),
+        is_maximal(lambda m: And(s.SP(M, m), in_transit(s, j, m)), last_missing(M, j)),
     )
     return Action("a delivery", guard, replace(after, pasts=s.pasts.after_delivery(j, M)))
 

@@ -12,18 +12,18 @@ import z3
 from z3 import And, Const, ForAll, Function, Implies, Not, Or
 
 from . import gk_ks
-from .claims import Claim, Named
+from .claims import NamedFormulas, Theorem
 from .conditions import Condition
 from .enabled import is_due
-from .lemmas import InductionByLemmas, few
-from .pasts import MESSAGES, Bool, Message, Relation, before, delivered_before, dest, hb, m, n, sender, x
+from .lemmas import SmallInduction, size_limit
+from .pasts import MESSAGE_AXIOMS, Bool, Message, Relation, before, delivered_before, dest, hb, m, n, sender, x
 from .safety import M1, M2, M, i, j
 from .steps import Action, Steps
 
 S = gk_ks.some_state()
 
 
-def come_first(s: gk_ks.GKKS, action: Action) -> Named:
+def delivery_lemmas(s: gk_ks.GKKS, action: Action) -> NamedFormulas:
     """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     if action.name != "a delivery":
         return ()
@@ -33,30 +33,30 @@ def come_first(s: gk_ks.GKKS, action: Action) -> Named:
     )
 
 
-INDUCTION = InductionByLemmas(
+INDUCTION = SmallInduction(
     "GK on KS",
     S,
-    MESSAGES,
+    MESSAGE_AXIOMS,
     gk_ks.initial,
     gk_ks.invariant,
     lambda s, steps: (gk_ks.send(s, j, M, steps), gk_ks.receive(s, j, M, steps)),
-    come_first,
+    delivery_lemmas,
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def correct(steps: Steps) -> Iterable[Condition]:
+def correctness(steps: Steps) -> Iterable[Condition]:
     """Yield safety, liveness and size. M2 is the send at MCV; by g1, M depends only on M2 and its past."""
     at_MCV = And(gk_ks.moves(M2), Or(M2 == M, before(M2, M)))
     depends = And(Or(M1 == M2, hb(M1, M2)), dest(M1, j))
-    yield Condition("semantic order", (*KNOWN, S.has(j, M), at_MCV, depends), S.has(j, M1))
+    yield Condition("semantic order", (*HYPOTHESES, S.has(j, M), at_MCV, depends), S.has(j, M1))
     yield Condition(
-        "a copy that is due is received", (*KNOWN, is_due(S.pasts, j, M)), gk_ks.receive(S, j, M, steps).guard
+        "a copy that is due is received", (*HYPOTHESES, is_due(S.pasts, j, M)), gk_ks.receive(S, j, M, steps).guard
     )
     for name, owner in (("PREV", i), ("LOG", i), ("SP", M), ("SL", M)):
         D = S.log(name, owner).D
         two = (S.pasts.sent(M), sender(M1) == sender(M2), D(M1, j), D(M2, j))
-        yield Condition(f"{name} names a destination once for each sender", (*KNOWN, *two), M1 == M2)
+        yield Condition(f"{name} names a destination once for each sender", (*HYPOTHESES, *two), M1 == M2)
 
 
 sem = Function("semantically_before", Message, Message, Bool)
@@ -85,22 +85,22 @@ def passes(delivered: Relation) -> z3.BoolRef:
     return ForAll([m], Implies(waits_for(m), delivered(m)))
 
 
-RELATION = (
+SEMANTIC_AXIOMS = (
     ForAll([m, n], Implies(sem(m, n), hb(m, n))),
     ForAll([m, n, x], Implies(And(sem(m, n), sem(n, x)), sem(m, x))),
 )
 ENOUGH = (
-    *RELATION,
+    *SEMANTIC_AXIOMS,
     in_order(lambda m: S.has(j, m)),
     ForAll([m], Implies(delivered_before(M, m, j), S.has(j, m))),
     ForAll([m], Implies(required(m), waits_for(m))),
     passes(lambda m: S.has(j, m)),
-    gk_ks.has_last(lambda m: And(precedes(m), Not(S.has(j, m))), Const("last", Message)),
+    gk_ks.is_maximal(lambda m: And(precedes(m), Not(S.has(j, m))), Const("last", Message)),
     precedes(M1),
 )
 """Hypotheses: the run has kept semantic order, M waited for all required messages, and M1 must precede M."""
 LACKING = (
-    *RELATION,
+    *SEMANTIC_AXIOMS,
     in_order(lambda m: delivered_before(M, m, j)),
     required(M1),
     ForAll([m], Implies(waits_for(m), And(precedes(m), m != M1))),
@@ -108,7 +108,7 @@ LACKING = (
 """Hypotheses: M waits only for messages that must precede it, but not for the required message M1."""
 
 
-def exact(steps: Steps) -> Iterable[Condition]:
+def necessary_and_sufficient(steps: Steps) -> Iterable[Condition]:
     """Yield both directions. For necessity, j delivers all of M's predecessors except M1, and then M."""
 
     def others(m: z3.ExprRef) -> z3.BoolRef:
@@ -120,26 +120,29 @@ def exact(steps: Steps) -> Iterable[Condition]:
 
 
 SOURCE = "ours, after Gambhire, Kshemkalyani 2000, Section 3.2"
-CLAIMS = (
-    Claim(
+THEOREMS = (
+    Theorem(
         "C-GK-KS",
         SOURCE,
         "two logs of KS suffice for semantic order and delivery, and each names at most n^2 destinations",
         (INDUCTION,),
-        correct,
+        correctness,
         assumptions=("reliable FIFO channels: the oldest ready copy is delivered first", "no process sends to itself"),
         on_paper=("maximal", "minimal", "fairness", "injection"),
         steps=gk_ks.LABELS,
         formula="a message is delivered after the send at its sender's event MCV and all that happened before it",
     ),
-    Claim(
+    Theorem(
         "C-GK-KS-exact",
         SOURCE,
         "under semantic order it is necessary and sufficient that a copy waits for the latest messages to its "
         "destination on which it depends, unless their delivery happened before its send",
         (),
-        exact,
-        lambda: [("a copy can wait for enough", (*ENOUGH, *few())), ("or for too little", (*LACKING, *few()))],
+        necessary_and_sufficient,
+        lambda: [
+            ("a copy can wait for enough", (*ENOUGH, *size_limit())),
+            ("or for too little", (*LACKING, *size_limit())),
+        ],
         assumptions=("reliable, unordered channels", "a copy waits only for messages on which it depends"),
         on_paper=("maximal", "minimal", "cut", "script"),
         formula="about one delivery, and what the copy says about its own destination",

@@ -11,13 +11,13 @@ from collections.abc import Iterable
 
 from z3 import And, Consts, ForAll, If, Implies, Not, Or
 
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
 from .gk_definitions import NO_SELF, PASTS
 from .gk_theorems import ANY, DELIVERED_FIFO, FIFO, MULTICAST, TESTED
 from .gk_theorems import S as GK
 from .pasts import Process, d
-from .semantic_pasts import Event, dep, happens_before, index, kind, may_happen, num, of, proc, to, x
+from .semantic_pasts import Event, dep, happens_before, has_kind, index, may_happen, num, of, proc, to, x
 from .steps import Steps
 
 i, j, k = Consts("i j k", Process)
@@ -34,7 +34,7 @@ DUE = And(
 there. It does not wait for the others, which SC counts."""
 
 
-def deliverable(steps: Steps) -> Iterable[Condition]:
+def liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a due message can be delivered as the next event F. It passes R1, since the last
     counted message of each sender is delivered, and the channel releases it, since its sender's older ones are."""
     delivered = GK.pasts.delivered
@@ -52,13 +52,13 @@ def deliverable(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"{one.name}: counts are natural", known, naturals)
         yield Condition(f"{one.name}: older messages are delivered", (*known, older), delivered(j, Y))
         delivery = one.actions(GK, steps)[2]
-        event = And(may_happen(GK.pasts, j, F, delivery.after.pasts), kind(F, "delivery"), of(F) == X)
+        event = And(may_happen(GK.pasts, j, F, delivery.after.pasts), has_kind(F, "delivery"), of(F) == X)
         yield Condition(f"{one.name}: what is due is ready", (DUE, reached, in_order, event), delivery.guard)
         undelivered = And(GK.pasts.happened(X), to(X, j), Not(delivered(j, X)))
         yield Condition(f"{one.name}: a message is delivered once", (delivery.guard,), undelivered)
 
 
-def tested(steps: Steps) -> Iterable[Condition]:
+def effect_of_E1(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a send moves CONC into PREV, where receivers wait for it, exactly if it depends on an
     event of its process after the last event that did so."""
     send = FIFO.actions(GK, steps)[0]
@@ -72,24 +72,24 @@ def tested(steps: Steps) -> Iterable[Condition]:
     yield Condition("GK E1: with a later dependency", (*known, dep(F, Y), num(Y) > GK.known(i)), moved)
 
 
-CLAIMS = (
-    Claim(
+THEOREMS = (
+    Theorem(
         "C-GK-LIVE",
         "Gambhire, Kshemkalyani 2000, Figure 3 (the paper states no liveness)",
         "every message is delivered at all its destinations",
         (PASTS, FIFO, DELIVERED_FIFO, TESTED),
-        deliverable,
+        liveness,
         assumptions=(ANY + " (or, without GK-2b, X-4c or X-4d)", NO_SELF, MULTICAST),
         on_paper=("minimal", "fairness"),
         formula="a message in transit passes R1 and is the oldest of its channel if those messages to its destination "
         "are delivered there that happened before it and that SP counts or that are of its sender",
     ),
-    Claim(
+    Theorem(
         "C-GK-E1",
         "Gambhire, Kshemkalyani 2000, Figure 3, E1 and Property 1",
         "E1 is true just when the event depends on an event of its process after the own component of MCV",
         (PASTS, FIFO),
-        tested,
+        effect_of_E1,
         assumptions=(ANY, NO_SELF, MULTICAST, "the own component of MCV is what a process knows of it (GK-5a)"),
         steps=("E1", "E4", "E5", "E6"),
     ),

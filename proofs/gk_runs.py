@@ -13,24 +13,24 @@ import z3
 from z3 import And, Const
 
 from . import gk
-from .claims import Named
+from .claims import NamedFormulas
 from .conditions import Condition
 from .counting import Int
 from .gk import Variant
-from .grounding import closed, distinct, functions, grounded, name_state
-from .lemmas import InductionByLemmas
+from .grounding import distinct, ground, name_state, range_axioms, state_symbols
+from .lemmas import SmallInduction
 from .pasts import Process
 from .semantic_pasts import Event, dep, is_delivery, is_send, latest, latest_number, num, of, proc, source_of, to, via
 from .steps import ALL_STEPS, Action, Steps
 
 State = TypeVar("State")
 
-NUMBERS = 3
+MAX_NUMBER = 3
 """Quantifiers over message numbers range from 1 to this."""
 
 
 @dataclass(frozen=True)
-class Happening:
+class ScriptEvent:
     """An event of process `at` that depends on event `on`: a send to `to`, the delivery of the send `of`, or an
     internal event."""
 
@@ -40,19 +40,19 @@ class Happening:
     on: str = ""
 
 
-def send(at: int, *to: int, on: str = "") -> Happening:
+def send(at: int, *to: int, on: str = "") -> ScriptEvent:
     """Return the event in which process `at` sends a message to `to`."""
-    return Happening(at, frozenset(to), on=on)
+    return ScriptEvent(at, frozenset(to), on=on)
 
 
-def internal(at: int, on: str = "") -> Happening:
+def internal(at: int, on: str = "") -> ScriptEvent:
     """Return an internal event of process `at`."""
-    return Happening(at, on=on)
+    return ScriptEvent(at, on=on)
 
 
-def delivery(at: int, of: str) -> Happening:
+def delivery(at: int, of: str) -> ScriptEvent:
     """Return the event in which process `at` delivers the message of the send `of`."""
-    return Happening(at, of=of)
+    return ScriptEvent(at, of=of)
 
 
 @dataclass(frozen=True)
@@ -60,7 +60,7 @@ class Script:
     """A run to execute: the number of processes, and named events in their order."""
 
     processes: int
-    events: Mapping[str, Happening]
+    events: Mapping[str, ScriptEvent]
     name: str = "a run"
 
     @property
@@ -69,10 +69,10 @@ class Script:
         return {
             Process: [process(number) for number in range(1, self.processes + 1)],
             Event: [event(name) for name in self.events],
-            Int: [z3.IntVal(number) for number in range(1, NUMBERS + 1)],
+            Int: [z3.IntVal(number) for number in range(1, MAX_NUMBER + 1)],
         }
 
-    def given(self) -> Iterable[z3.BoolRef]:
+    def axioms(self) -> Iterable[z3.BoolRef]:
         """Yield the formulas that define the events and exclude any others."""
         yield from distinct(self.universe)
         numbers: dict[int, int] = {}
@@ -87,17 +87,17 @@ class Script:
             yield And(*(to(E, process(d)) == (d in what.to) for d in range(1, self.processes + 1)))
             yield And(*(dep(E, event(other)) == (other == what.on) for other in self.events))
         for function in (via, source_of):
-            yield from closed(function, self.universe)
+            yield from range_axioms(function, self.universe)
 
     def run(self, variant: Variant) -> Run:
         """Encode the run of this script from the initial state."""
         some = gk.some_state()
-        state, formulas = some, [*self.given(), grounded(gk.initial(some), self.universe)]
-        for function in functions(some):
-            formulas += closed(function, self.universe)
+        state, formulas = some, [*self.axioms(), ground(gk.initial(some), self.universe)]
+        for function in state_symbols(some):
+            formulas += range_axioms(function, self.universe)
         for step, (name, what) in enumerate(self.events.items(), 1):
-            action = taken(state, event(name), what, variant)
-            formulas.append(grounded(action.guard, self.universe))
+            action = action_of(state, event(name), what, variant)
+            formulas.append(ground(action.guard, self.universe))
             state, definitions = name_state(self.universe, some, action.after, step)
             formulas += definitions
         return Run(self, state, tuple(formulas))
@@ -111,14 +111,14 @@ EVERY_STEP = Script(
 
 
 @dataclass(frozen=True)
-class ReachedInduction(InductionByLemmas[State]):
+class LayeredInduction(SmallInduction[State]):
     """An induction that refines a base induction, whose invariant is `known` and whose actions are `below`. Its own
     actions add to their guards and state. Its non-vacuity check is a run with every kind of step, which is stronger
     than one invariant state per action."""
 
     variant: Variant = gk.FIGURE_3
     below: Callable[[State, Steps], Sequence[Action]] = lambda state, steps: ()
-    known: Callable[[State], Named] = lambda state: ()
+    known: Callable[[State], NamedFormulas] = lambda state: ()
 
     def conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
         """Return the usual conditions, and that each guard implies the guard of the base action."""
@@ -146,9 +146,9 @@ class Run:
     state: gk.GK
     formulas: tuple[z3.BoolRef, ...]
 
-    def after(self, goal: Callable[[gk.GK], z3.BoolRef]) -> z3.BoolRef:
+    def at_end(self, goal: Callable[[gk.GK], z3.BoolRef]) -> z3.BoolRef:
         """Return `goal` applied to the final state, with its quantifiers expanded."""
-        return grounded(goal(self.state), self.script.universe)
+        return ground(goal(self.state), self.script.universe)
 
 
 def process(number: int) -> z3.ExprRef:
@@ -161,7 +161,7 @@ def event(name: str) -> z3.ExprRef:
     return Const(name, Event)
 
 
-def taken(s: gk.GK, E: z3.ExprRef, what: Happening, variant: Variant) -> Action:
+def action_of(s: gk.GK, E: z3.ExprRef, what: ScriptEvent, variant: Variant) -> Action:
     """Return the action that performs a scripted event."""
     if what.of:
         return gk.receive(s, process(what.at), E, event(what.of), variant)

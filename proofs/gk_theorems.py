@@ -13,15 +13,15 @@ import z3
 from z3 import And, Consts, ForAll, If, Implies, Not
 
 from . import gk
-from .claims import Claim, Named, Refutation
+from .claims import NamedFormulas, Refutation, Theorem
 from .conditions import Condition
 from .counting import larger
 from .gk import FIGURE_3, GK, REPAIRED, Variant
-from .gk_definitions import NO_SELF, PASTS, SEMANTIC
+from .gk_definitions import NO_SELF, PAPER, PASTS
 from .gk_definitions import actions as events
-from .gk_runs import ReachedInduction, Script, delivery, send
+from .gk_runs import LayeredInduction, Script, delivery, send
 from .pasts import Process, d, p
-from .semantic_pasts import Event, ecv, facts_of_pasts, index, mcv, num, proc, sem, semantic_order, to, x
+from .semantic_pasts import Event, ecv, index, mcv, num, pasts_invariant, proc, sem, semantic_order, to, x
 from .steps import Action, Steps
 
 S = gk.some_state()
@@ -34,20 +34,20 @@ IN_ORDER = Variant(channel="unordered", tested="b")
 ALWAYS = Variant(channel="unordered", precedence="b")
 
 
-Proving = Callable[[Steps], Iterable[Condition]]
-Refuting = Callable[[], Sequence[Condition]]
+ConditionSource = Callable[[Steps], Iterable[Condition]]
+RefutationSource = Callable[[], Sequence[Condition]]
 
 
-def induction(
-    name: str, variant: Variant, facts: Callable[[GK], Named], in_order: bool = False
-) -> ReachedInduction[GK]:
+def make_induction(
+    name: str, variant: Variant, facts: Callable[[GK], NamedFormulas], in_order: bool = False
+) -> LayeredInduction[GK]:
     """Return the induction for a variant. `in_order` adds the lemmas about the order of deliveries."""
 
     def actions(s: GK, steps: Steps) -> Sequence[Action]:
         local = (gk.local_event(s, i, F, sends, variant, steps) for sends in (True, False))
         return (*local, gk.receive(s, j, F, X, variant, steps))
 
-    return ReachedInduction(
+    return LayeredInduction(
         name,
         S,
         (),
@@ -56,34 +56,34 @@ def induction(
         actions,
         lemmas=lambda s, action: gk.lemmas(s, j, X) if in_order and action.name == "delivery" else (),
         variant=variant,
-        known=lambda s: facts_of_pasts(s.pasts),
+        known=lambda s: pasts_invariant(s.pasts),
         below=lambda s, steps: events(s.pasts, steps),
     )
 
 
-def ordered(variant: Variant) -> Callable[[GK], Named]:
+def order_invariant(variant: Variant) -> Callable[[GK], NamedFormulas]:
     """Return the invariant that implies semantic causal order."""
-    return lambda s: [*gk.counts(s), *gk.facts_of_figure_3(s), *gk.deliveries(s, variant)]
+    return lambda s: [*gk.counter_facts(s), *gk.facts_of_figure_3(s), *gk.delivery_facts(s, variant)]
 
 
-def no_CONC(s: GK) -> Named:
+def no_CONC(s: GK) -> NamedFormulas:
     """Return the invariant under GK-12b, where E1 is always true: copies carry an empty SC."""
-    sent = gk.sends(s, x)
+    sent = gk.has_sent(s, x)
     return [
         ("copies carry no SC", ForAll([x, k, d], Implies(sent, And(s.SP(x, k, d) >= 0, s.SC(x, k, d) == 0)))),
         ("counts are natural", ForAll([p, k, d], And(s.PREV(p, k, d) >= 0, s.CONC(p, k, d) >= 0))),
     ]
 
 
-FIFO = induction("GK, fifo", FIGURE_3, ordered(FIGURE_3), True)
-DELIVERED_FIFO = induction("GK, fifo-delivery", FIFO_DELIVERY, ordered(FIFO_DELIVERY), True)
-TESTED = induction("GK-2b, unordered", IN_ORDER, ordered(IN_ORDER), True)
-COUNTS = induction("GK, unordered", UNORDERED, gk.counts)
-LEMMAS = induction("GK-1d, GK-5c", REPAIRED, lambda s: [*gk.counts(s), *gk.facts_of_lemmas(s)])
-IS_RST = induction("GK-12b", ALWAYS, no_CONC)
+FIFO = make_induction("GK, fifo", FIGURE_3, order_invariant(FIGURE_3), True)
+DELIVERED_FIFO = make_induction("GK, fifo-delivery", FIFO_DELIVERY, order_invariant(FIFO_DELIVERY), True)
+TESTED = make_induction("GK-2b, unordered", IN_ORDER, order_invariant(IN_ORDER), True)
+COUNTS = make_induction("GK, unordered", UNORDERED, gk.counter_facts)
+LEMMAS = make_induction("GK-1d, GK-5c", REPAIRED, lambda s: [*gk.counter_facts(s), *gk.facts_of_lemmas(s)])
+IS_RST = make_induction("GK-12b", ALWAYS, no_CONC)
 
 
-def safety(*inductions: ReachedInduction[GK]) -> Callable[[Steps], Iterable[Condition]]:
+def safety(*inductions: LayeredInduction[GK]) -> Callable[[Steps], Iterable[Condition]]:
     """Return the conditions that restate the invariants' semantic causal order as the paper defines it."""
 
     def conditions(steps: Steps) -> Iterable[Condition]:
@@ -114,7 +114,7 @@ def lemma_2(steps: Steps) -> Iterable[Condition]:
     """Yield Lemma 2 for states after a step (GK-14a), and for copies, without their own message (GK-14b)."""
     yield Condition("GK L2", COUNTS.hypotheses, sent_within(S, S.pasts.ECV, in_both(S)))
     total = S.SP(F, proc(X), d) + S.SC(F, proc(X), d)
-    known = (gk.sends(S, F), S.pasts.happened(X), to(X, d), X != F)
+    known = (gk.has_sent(S, F), S.pasts.happened(X), to(X, d), X != F)
     within = index(X, d) <= total
     yield Condition("GK L2: copies", (*COUNTS.hypotheses, *known), within == (num(X) <= ecv(F, proc(X))))
 
@@ -131,12 +131,12 @@ def lemma_4(s: GK) -> z3.BoolRef:
     return ForAll([p, x, d], Implies(And(s.pasts.happened(x), to(x, d)), mine == after))
 
 
-def of_states_and_copies(name: str, of_states: Callable[[GK], z3.BoolRef], after: bool) -> Proving:
+def lemma_conditions(name: str, of_states: Callable[[GK], z3.BoolRef], after: bool) -> ConditionSource:
     """Return the conditions of a lemma for all states, and for copies without their own message."""
 
     def conditions(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"GK {name}", LEMMAS.hypotheses, of_states(S))
-        known = (*LEMMAS.hypotheses, gk.sends(S, F), S.pasts.happened(X), to(X, d), X != F)
+        known = (*LEMMAS.hypotheses, gk.has_sent(S, F), S.pasts.happened(X), to(X, d), X != F)
         in_SP, total = S.SP(F, proc(X), d), S.SP(F, proc(X), d) + S.SC(F, proc(X), d)
         represented = And(index(X, d) > in_SP, index(X, d) <= total) if after else index(X, d) <= in_SP
         up_to = num(X) <= mcv(F, proc(X))
@@ -146,7 +146,7 @@ def of_states_and_copies(name: str, of_states: Callable[[GK], z3.BoolRef], after
     return conditions
 
 
-def never_decrease(steps: Steps) -> Iterable[Condition]:
+def property_2(steps: Steps) -> Iterable[Condition]:
     """Yield Property 2: no step of Figure 3 as printed decreases MCV or PREV, on any channel."""
     for action in COUNTS.actions(S, steps):
         known = (*COUNTS.hypotheses, action.guard)
@@ -155,7 +155,7 @@ def never_decrease(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"GK PR2: {action.name}: PREV", known, action.after.PREV(p, k, d) >= S.PREV(p, k, d))
 
 
-def is_rst(steps: Steps) -> Iterable[Condition]:
+def reduces_to_rst(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that each step equals that of Raynal-Schiper-Toueg, with SENT = PREV + CONC, ST = SP."""
     sent, _, delivered = IS_RST.actions(S, steps)
 
@@ -177,17 +177,17 @@ def is_rst(steps: Steps) -> Iterable[Condition]:
     yield Condition("GK RST: d4, d5", known, SENT(delivered.after, j) == largest)
 
 
-def refuted(name: str, script: Script, variant: Variant, goal: Callable[[GK], z3.BoolRef]) -> Refuting:
+def refute_by(name: str, script: Script, variant: Variant, goal: Callable[[GK], z3.BoolRef]) -> RefutationSource:
     """Return a function that builds the condition to refute: `goal` holds at the end of the script."""
 
     def conditions() -> list[Condition]:
         run = script.run(variant)
-        return [Condition(f"GK {name}: refuted", run.formulas, run.after(goal))]
+        return [Condition(f"GK {name}: refuted", run.formulas, run.at_end(goal))]
 
     return conditions
 
 
-def check(*readings: str, sends: int = 3, dests: str = "unicast", **options: str) -> tuple[str, ...]:
+def check_args(*readings: str, sends: int = 3, dests: str = "unicast", **options: str) -> tuple[str, ...]:
     """Return the arguments for `precede check gk`."""
     more = [text for name, value in options.items() for text in (f"--{name}", value)]
     read = [text for id in readings for text in ("--reading", id)]
@@ -224,40 +224,40 @@ def order_at_end(s: GK) -> z3.BoolRef:
 
 VECTOR_STEPS = ("E1", "E4", "E5", "E6", "E7", "R3", "R7", "R8", "Definition 5.2", "Definition 5.3")
 ORDER = "Figure 3 implements message ordering with respect to ->s"
-CLAIMS = (
-    Claim("C-GK-T1", SEMANTIC + "Theorem 1", ORDER, (PASTS, FIFO, DELIVERED_FIFO), safety(FIFO, DELIVERED_FIFO),
+THEOREMS = (
+    Theorem("C-GK-T1", PAPER + "Theorem 1", ORDER, (PASTS, FIFO, DELIVERED_FIFO), safety(FIFO, DELIVERED_FIFO),
           assumptions=(ORDERED + " (X-4c, the oldest that is ready; X-4d, the oldest)", NO_SELF, MULTICAST),
           steps=gk.LABELS),
-    Claim("C-GK-T1-unordered", SEMANTIC + "Theorem 1, without FIFO delivery (X-4a, X-4b)", ORDER,
+    Theorem("C-GK-T1-unordered", PAPER + "Theorem 1, without FIFO delivery (X-4a, X-4b)", ORDER,
           (PASTS, TESTED), safety(TESTED), steps=gk.LABELS, assumptions=(ANY, NO_SELF, MULTICAST),
-          refutation=Refutation(refuted("T1, unordered", OWN, UNORDERED, order_at_end),
-                                check(channel="unordered", property="CausalOrder"), 4),
+          refutation=Refutation(refute_by("T1, unordered", OWN, UNORDERED, order_at_end),
+                                check_args(channel="unordered", property="CausalOrder"), 4),
           repaired="R1 waits for all earlier messages of the sender as well (GK-2b)"),
-    Claim("C-GK-T1-counts", SEMANTIC + "Theorem 1, without FIFO delivery, E7 and R3 repaired (GK-1d, GK-5c)", ORDER,
+    Theorem("C-GK-T1-counts", PAPER + "Theorem 1, without FIFO delivery, E7 and R3 repaired (GK-1d, GK-5c)", ORDER,
           (PASTS, TESTED), safety(TESTED), steps=gk.LABELS, assumptions=(ANY, NO_SELF, MULTICAST),
-          refutation=Refutation(refuted("T1, counts", OVERTAKEN, Variant("d", vectors="c", channel="unordered"),
+          refutation=Refutation(refute_by("T1, counts", OVERTAKEN, Variant("d", vectors="c", channel="unordered"),
                                         order_at_end),
-                                check("GK-1d", "GK-5c", dests="broadcast", channel="unordered",
+                                check_args("GK-1d", "GK-5c", dests="broadcast", channel="unordered",
                                       property="CausalOrder"), 6),
           repaired="R1 waits for all earlier messages of the sender as well (GK-2b)"),
-    Claim("C-GK-L2", SEMANTIC + "Lemma 2", "PREV + CONC = SENT_ECV (messages sent in the causal past, per pair)",
+    Theorem("C-GK-L2", PAPER + "Lemma 2", "PREV + CONC = SENT_ECV (messages sent in the causal past, per pair)",
           (PASTS, COUNTS), lemma_2, steps=("E4", "E5", "E6", "E7", "R3", "R7", "R8"),
           assumptions=(ANY, NO_SELF, MULTICAST)),
-    Claim("C-GK-L3", SEMANTIC + "Lemma 3", "PREV[j][*] counts exactly the messages sent by j up to event MCV[j]",
-          (PASTS, LEMMAS), of_states_and_copies("L3", lemma_3, False),
+    Theorem("C-GK-L3", PAPER + "Lemma 3", "PREV[j][*] counts exactly the messages sent by j up to event MCV[j]",
+          (PASTS, LEMMAS), lemma_conditions("L3", lemma_3, False),
           steps=VECTOR_STEPS, assumptions=(ANY, NO_SELF, MULTICAST, VECTORS),
-          refutation=Refutation(refuted("L3", TWICE, FIGURE_3, lemma_3), check(property="C-GK-L3"), 2),
+          refutation=Refutation(refute_by("L3", TWICE, FIGURE_3, lemma_3), check_args(property="C-GK-L3"), 2),
           repaired="with GK-1d: at all events, and on copies but for the message itself"),
-    Claim("C-GK-L4", SEMANTIC + "Lemma 4",
+    Theorem("C-GK-L4", PAPER + "Lemma 4",
           "CONC[j][*] counts exactly the messages sent by j in the interval (MCV[j], ECV[j]]",
-          (PASTS, LEMMAS), of_states_and_copies("L4", lemma_4, True),
+          (PASTS, LEMMAS), lemma_conditions("L4", lemma_4, True),
           steps=VECTOR_STEPS, assumptions=(ANY, NO_SELF, MULTICAST, VECTORS),
-          refutation=Refutation(refuted("L4", TWICE, FIGURE_3, lemma_4), check(property="C-GK-L4"), 2),
+          refutation=Refutation(refute_by("L4", TWICE, FIGURE_3, lemma_4), check_args(property="C-GK-L4"), 2),
           repaired="with GK-1d: at all events, and on copies but for the message itself"),
-    Claim("C-GK-PR2", SEMANTIC + "Property 2",
+    Theorem("C-GK-PR2", PAPER + "Property 2",
           "MCV[j] never decreases at a process; hence SENT entries do not decrease",
-          (PASTS, COUNTS), never_decrease, assumptions=(ANY, NO_SELF, MULTICAST)),
-    Claim("C-GK-RST", SEMANTIC + "Section 2", "with MCV = ECV the algorithm is RST", (PASTS, IS_RST), is_rst,
+          (PASTS, COUNTS), property_2, assumptions=(ANY, NO_SELF, MULTICAST)),
+    Theorem("C-GK-RST", PAPER + "Section 2", "with MCV = ECV the algorithm is RST", (PASTS, IS_RST), reduces_to_rst,
           formula="with E1 true at every send (GK-12b) each step is that of RST, with SENT = PREV + CONC and ST = SP",
           steps=("E1", "E4", "E5", "E6", "E7", "R3", "R4", "R7", "R8"), assumptions=(ANY, NO_SELF, MULTICAST)),
 )  # fmt: skip

@@ -19,23 +19,23 @@ Universe = Mapping[z3.SortRef, Sequence[z3.ExprRef]]
 has_quantifiers = z3.Probe("has-quantifiers")
 
 
-def closed(function: z3.FuncDeclRef, universe: Universe) -> list[z3.BoolRef]:
+def range_axioms(function: z3.FuncDeclRef, universe: Universe) -> list[z3.BoolRef]:
     """Return the axioms that the function's values are named elements, unless they are Booleans or integers."""
     if function.range() not in universe or function.range() == z3.IntSort():
         return []
     values = universe[function.range()]
-    return [Or(*(function(*args) == value for value in values)) for args in arguments(function, universe)]
+    return [Or(*(function(*args) == value for value in values)) for args in argument_tuples(function, universe)]
 
 
-def arguments(function: z3.FuncDeclRef, universe: Universe) -> Iterable[tuple[z3.ExprRef, ...]]:
+def argument_tuples(function: z3.FuncDeclRef, universe: Universe) -> Iterable[tuple[z3.ExprRef, ...]]:
     """Return all argument tuples of a function over the universe."""
     return product(*(universe[function.domain(place)] for place in range(function.arity())))
 
 
-def functions(template: Any) -> list[z3.FuncDeclRef]:
+def state_symbols(template: Any) -> list[z3.FuncDeclRef]:
     """Return the relation and function symbols of a state, including those of nested dataclasses."""
     values = [getattr(template, field.name) for field in fields(template)]
-    return [one for value in values for one in (functions(value) if is_dataclass(value) else [value])]
+    return [one for value in values for one in (state_symbols(value) if is_dataclass(value) else [value])]
 
 
 def distinct(universe: Universe) -> list[z3.BoolRef]:
@@ -43,14 +43,14 @@ def distinct(universe: Universe) -> list[z3.BoolRef]:
     return [Distinct(*some) for some in universe.values() if len(some) > 1]
 
 
-def grounded(formula: z3.ExprRef, universe: Universe) -> z3.ExprRef:
+def ground(formula: z3.ExprRef, universe: Universe) -> z3.ExprRef:
     """Return the formula with all quantifiers expanded over the universe."""
     if z3.is_bool(formula) and not has_quantifiers(formula):
         return formula
-    return written_out(formula, universe, {})
+    return expand_quantifiers(formula, universe, {})
 
 
-def written_out(
+def expand_quantifiers(
     formula: z3.ExprRef,
     universe: Universe,
     seen: dict[int, tuple[z3.ExprRef, z3.ExprRef]],
@@ -61,12 +61,12 @@ def written_out(
     if z3.is_quantifier(formula):
         values = [universe[formula.var_sort(place)] for place in range(formula.num_vars())]
         cases = [z3.substitute_vars(formula.body(), *reversed(case)) for case in product(*values)]
-        parts = [written_out(case, universe, seen) for case in cases]
+        parts = [expand_quantifiers(case, universe, seen) for case in cases]
         found = And(*parts) if formula.is_forall() else Or(*parts)
     elif not formula.children():
         found = formula
     else:
-        parts = [written_out(child, universe, seen) for child in formula.children()]
+        parts = [expand_quantifiers(child, universe, seen) for child in formula.children()]
         found = And(*parts) if z3.is_and(formula) else Or(*parts) if z3.is_or(formula) else formula.decl()(*parts)
     seen[formula.get_id()] = formula, found
     return found
@@ -83,5 +83,5 @@ def name_state(universe: Universe, template: Any, after: Any, step: int) -> tupl
             continue
         domain = [old.domain(place) for place in range(old.arity())]
         own = named[part.name] = z3.Function(f"{old.name()}@{step}", *domain, old.range())
-        definitions += [grounded(own(*args) == new(*args), universe) for args in arguments(old, universe)]
+        definitions += [ground(own(*args) == new(*args), universe) for args in argument_tuples(old, universe)]
     return replace(template, **named), definitions

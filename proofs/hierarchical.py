@@ -16,7 +16,7 @@ import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, Implies, Not, Or
 
 from .pasts import Bool, Message, Pasts, Process, Relation, before, d, dest, hb, m, n, p, sender, some_pasts, x
-from .relays import either
+from .relays import ite_pasts
 from .steps import ALL_STEPS, Action, Steps
 
 LABELS = ("FIFO up", "r1", "FIFO down")
@@ -28,7 +28,7 @@ reaches = Function("reaches", Message, Process, Bool)
 zone_hb = Function("zone_hb", Message, Message, Bool)
 """zone_hb(m, x): m happened before x in the run among the representatives."""
 
-CLUSTERS = (
+CLUSTER_AXIOMS = (
     ("a representative represents itself", ForAll([p], rep(rep(p)) == rep(p))),
     ("a message reaches the representatives of its destinations",
      ForAll([m, p], reaches(m, p) == Exists([d], And(dest(m, d), rep(d) == p)))),
@@ -70,25 +70,25 @@ def initial(s: Hierarchical) -> z3.BoolRef:
     return And(s.pasts.initially(), ForAll([p, m], nothing), ForAll([p, m, n], Not(s.ahead(p, m, n))))
 
 
-def sent_down(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
+def after_send_down(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
     """Return the state after r delivers M, if r is a destination, and sends it down to its cluster."""
     return replace(
         s,
-        pasts=either(dest(M, r), s.pasts.after_delivery(r, M), s.pasts),
+        pasts=ite_pasts(dest(M, r), s.pasts.after_delivery(r, M), s.pasts),
         ahead=lambda p, m, n: Or(s.ahead(p, m, n), And(p == r, n == M, s.down(r, m))),
     )
 
 
-def passed_on(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
+def after_forward(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
     """Return the state after r, the representative of M's sender, sends M across and down."""
     return replace(
-        sent_down(s, r, M),
+        after_send_down(s, r, M),
         passed=lambda m: Or(m == M, s.passed(m)),
         zone_past=lambda p, m: Or(s.zone_past(p, m), And(p == r, m == M)),
     )
 
 
-def remembered(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+def records_past(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: M's past among the representatives is the current past of r."""
     return ForAll([m], zone_hb(m, M) == s.zone_past(r, m))
 
@@ -99,26 +99,26 @@ def send(s: Hierarchical, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS
     return Action("send", guard, replace(s, pasts=s.pasts.after_send(i, M)))
 
 
-def send_itself(s: Hierarchical, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def representative_send(s: Hierarchical, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which the representative i sends M and forwards it at once."""
-    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), rep(i) == i, remembered(s, i, M))
-    sent = passed_on(s, i, M)
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), rep(i) == i, records_past(s, i, M))
+    sent = after_forward(s, i, M)
     return Action("send of a representative", guard, replace(sent, pasts=s.pasts.after_send(i, M)))
 
 
-def up(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def pass_up(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which r takes the next message of a cluster member and forwards it."""
     fifo = steps("FIFO up", ForAll([m], Implies(before(m, M), s.passed(m))), BoolVal(True))
-    guard = And(s.pasts.sent(M), rep(sender(M)) == r, Not(s.passed(M)), fifo, remembered(s, r, M))
-    return Action("passing up", guard, passed_on(s, r, M))
+    guard = And(s.pasts.sent(M), rep(sender(M)) == r, Not(s.passed(M)), fifo, records_past(s, r, M))
+    return Action("passing up", guard, after_forward(s, r, M))
 
 
-def across(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def pass_across(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action r1: r delivers M from another representative, in causal order among them."""
     due = ForAll([m], Implies(And(zone_hb(m, M), reaches(m, r), rep(sender(m)) != r), s.taken(r, m)))
     copy = And(s.passed(M), reaches(M, r), rep(r) == r, rep(sender(M)) != r, Not(s.taken(r, M)))
     after = replace(
-        sent_down(s, r, M),
+        after_send_down(s, r, M),
         taken=lambda p, m: Or(s.taken(p, m), And(p == r, m == M)),
         zone_past=lambda p, m: Or(s.zone_past(p, m), And(p == r, Or(m == M, zone_hb(m, M)))),
     )

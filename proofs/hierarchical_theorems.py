@@ -11,10 +11,21 @@ import z3
 from z3 import And, Const, ForAll, Implies, Not
 
 from . import hierarchical
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
-from .hierarchical import CLUSTERS, Hierarchical, across, reaches, receive, rep, send, send_itself, up, zone_hb
-from .pasts import MESSAGES, Process, before, dest, hb, m, sender
+from .hierarchical import (
+    CLUSTER_AXIOMS,
+    Hierarchical,
+    pass_across,
+    pass_up,
+    reaches,
+    receive,
+    rep,
+    representative_send,
+    send,
+    zone_hb,
+)
+from .pasts import MESSAGE_AXIOMS, Process, before, dest, hb, m, sender
 from .safety import SENDER_ORDER, M, delivered_in_order, i, j, one_message_among, with_pasts
 from .steps import Action, Steps
 from .witnessed import WitnessedInduction
@@ -23,7 +34,7 @@ S = hierarchical.some_state()
 r = Const("r", Process)
 
 
-def is_known(s: Hierarchical, action: Action) -> list[tuple[str, z3.BoolRef]]:
+def forwarding_lemmas(s: Hierarchical, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Return the lemmas that the representative that forwards M knows all messages in M's past."""
     if action.name != "passing up":
         return []
@@ -33,42 +44,44 @@ def is_known(s: Hierarchical, action: Action) -> list[tuple[str, z3.BoolRef]]:
 INDUCTION = WitnessedInduction(
     "hierarchical",
     S,
-    (*MESSAGES, *CLUSTERS),
+    (*MESSAGE_AXIOMS, *CLUSTER_AXIOMS),
     hierarchical.initial,
     with_pasts(hierarchical.facts),
     lambda s, steps: (
         send(s, i, M, steps),
-        send_itself(s, i, M, steps),
-        up(s, r, M, steps),
-        across(s, r, M, steps),
+        representative_send(s, i, M, steps),
+        pass_up(s, r, M, steps),
+        pass_across(s, r, M, steps),
         receive(s, j, M, steps),
     ),
-    is_known,
+    forwarding_lemmas,
     small=lambda s: one_message_among(i, j, r),
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that the next message on each channel can advance."""
     delivered = S.pasts.delivered
     yield delivered_in_order("hierarchical: M is delivered before M'", INDUCTION)
     first = ForAll([m], Implies(before(m, M), S.passed(m)))
     waiting = (S.pasts.sent(M), Not(S.passed(M)), rep(sender(M)) == r, first)
-    noted = hierarchical.remembered(S, r, M)
-    yield Condition("hierarchical: the next message goes up", (*KNOWN, *waiting, noted), up(S, r, M).guard)
+    noted = hierarchical.records_past(S, r, M)
+    yield Condition("hierarchical: the next message goes up", (*HYPOTHESES, *waiting, noted), pass_up(S, r, M).guard)
     due = ForAll([m], Implies(And(zone_hb(m, M), reaches(m, r), rep(sender(m)) != r), S.taken(r, m)))
     waits = (S.passed(M), reaches(M, r), rep(sender(M)) != r, Not(S.taken(r, M)), due)
-    yield Condition("hierarchical: what is due among representatives is taken", (*KNOWN, *waits), across(S, r, M).guard)
+    yield Condition(
+        "hierarchical: what is due among representatives is taken", (*HYPOTHESES, *waits), pass_across(S, r, M).guard
+    )
     due = ForAll([m], Implies(And(S.ahead(rep(j), m, M), dest(m, j)), delivered(j, m, j)))
     copy = (S.down(rep(j), M), dest(M, j), Not(delivered(j, M, j)), due)
-    yield Condition("hierarchical: the next copy is delivered", (*KNOWN, *copy), receive(S, j, M).guard)
+    yield Condition("hierarchical: the next copy is delivered", (*HYPOTHESES, *copy), receive(S, j, M).guard)
 
 
-CLAIMS = (
-    Claim("C-KS-SC-HIERARCHICAL", "Kshemkalyani, Singhal 1998, Section 7.1, hierarchical",
+THEOREMS = (
+    Theorem("C-KS-SC-HIERARCHICAL", "Kshemkalyani, Singhal 1998, Section 7.1, hierarchical",
           "hierarchical: representatives that keep causal order among them keep it for all; nothing is carried to and "
-          "from them", (INDUCTION,), safe_and_live,
+          "from them", (INDUCTION,), safety_and_liveness,
           assumptions=(
               "no copy is lost or duplicated",
               "channels between a process and its representative are FIFO",

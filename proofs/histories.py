@@ -21,8 +21,8 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, Const, Consts, ForAll, Function, If, Implies, Not, Or
 
-from .claims import Named
-from .pasts import MESSAGES, Bool, Message, Process, Relation, before, hb, m, n, p, sender, x
+from .claims import NamedFormulas
+from .pasts import MESSAGE_AXIOMS, Bool, Message, Process, Relation, before, hb, m, n, p, sender, x
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
 
@@ -38,12 +38,12 @@ Local = z3.DeclareSort("Local")
 """Local states of a process in the model."""
 Content = z3.DeclareSort("Content")
 """The control information that a copy carries."""
-Answer = z3.DeclareSort("Answer")
+StepResult = z3.DeclareSort("Answer")
 """The result of a model's step: the next state and the content of each copy."""
 
 S, T, K, Q = Consts("S T K Q", Messages)
 R = Const("R", Copies)
-L, a, A = Const("L", Local), Const("a", Content), Const("A", Answer)
+L, a, A = Const("L", Local), Const("a", Content), Const("A", StepResult)
 c, e, C = Consts("c e C", Copy)
 i, M = Const("i", Process), Const("M", Message)
 
@@ -59,14 +59,14 @@ within = Function("within", Messages, Bool)
 """within(S): the sends among the events S do not exceed the bound."""
 
 starts = Function("starts", Process, Local, Bool)
-moves = Function("moves", Local, Answer, Bool)
-sends = Function("sends", Local, Message, Answer, Bool)
-receives = Function("receives", Local, Content, Copy, Answer, Bool)
-answers = Function("answers", Local, Content, Copy, Message, Answer, Bool)
+moves = Function("moves", Local, StepResult, Bool)
+sends = Function("sends", Local, Message, StepResult, Bool)
+receives = Function("receives", Local, Content, Copy, StepResult, Bool)
+answers = Function("answers", Local, Content, Copy, Message, StepResult, Bool)
 """The model's steps: `moves` and `sends` receive nothing, `receives` and `answers` a copy. `sends` and `answers`
 transmit."""
-state_of = Function("state_of", Answer, Local)
-carried = Function("carried", Answer, Copy, Content)
+state_of = Function("state_of", StepResult, Local)
+carried = Function("carried", StepResult, Copy, Content)
 
 ahead = Function("ahead", Copy, Copy, Bool)
 """ahead(e, c): the copy e entered the channel of c before c."""
@@ -76,7 +76,7 @@ under fifo-delivery, and under fifo if L accepts e."""
 lost = Function("lost", Copy, Bool)
 repeated = Function("repeated", Copy, Bool)
 
-CHANNELS = (
+CHANNEL_AXIOMS = (
     ("a copy ahead has the same receiver, and its event is the same or lies in the past",
      ForAll([e, c], Implies(ahead(e, c), And(to(e) == to(c), Or(of(e) == of(c), hb(of(e), of(c))))))),
 )  # fmt: skip
@@ -86,7 +86,7 @@ in_states = Function("in_states", Process, Messages, Copies, Local, Bool)
 in_copies = Function("in_copies", Copy, Messages, Content, Bool)
 """in_copies(c, Q, a): the closure contains copy c with content a, whose event has the past Q."""
 
-SETS = (
+SET_AXIOMS = (
     ("no events", ForAll([m], Not(has(nothing, m)))),
     ("one event more", ForAll([S, n, m], has(with_one(S, n), m) == Or(has(S, m), m == n))),
     ("a union", ForAll([S, T, m], has(joined(S, T), m) == Or(has(S, m), has(T, m)))),
@@ -102,7 +102,7 @@ def brought(K: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef) -> z3.ExprRef:
     return joined(K, with_one(Q, of(c)))
 
 
-def compatible(K: z3.ExprRef, R: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef, steps: Steps = ALL_STEPS) -> Named:
+def compatible(K: z3.ExprRef, R: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef, steps: Steps = ALL_STEPS) -> NamedFormulas:
     """Return the conditions under which a state (known events K, received copies R) can coexist with a copy c to it
     whose event has the past Q. They are numbered as in the engine's README."""
     theirs = with_one(Q, of(c))
@@ -128,7 +128,7 @@ def at_front(R: z3.ExprRef, L: z3.ExprRef, c: z3.ExprRef, steps: Steps = ALL_STE
     return ForAll([e], Implies(And(ahead(e, c), blocks(L, e)), gone))
 
 
-def all_of(named: Named) -> tuple[z3.BoolRef, ...]:
+def formulas_of(named: NamedFormulas) -> tuple[z3.BoolRef, ...]:
     """Return the formulas without their names."""
     return tuple(formula for _, formula in named)
 
@@ -139,12 +139,14 @@ def is_next(K: z3.ExprRef, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     return And(sender(M) == i, ForAll([m], And(has(K, m) == hb(m, M), own)), within(with_one(K, M)))
 
 
-def rules(steps: Steps) -> Named:
+def closure_rules(steps: Steps) -> NamedFormulas:
     """Return the rules that generate the closure, without those that `steps` disables."""
     there = in_states(p, K, R, L)
     sent = And(there, is_next(K, p, M), sends(L, M, A))
     after = brought(K, C, Q)
-    meet = And(there, in_copies(C, Q, a), to(C) == p, *all_of(compatible(K, R, C, Q, steps)), at_front(R, L, C, steps))
+    meet = And(
+        there, in_copies(C, Q, a), to(C) == p, *formulas_of(compatible(K, R, C, Q, steps)), at_front(R, L, C, steps)
+    )
     answered = And(meet, is_next(after, p, M), answers(L, a, C, M, A))
     next_state, next_received = state_of(A), with_copy(R, C)
 
@@ -167,7 +169,7 @@ def rules(steps: Steps) -> Named:
 
 
 @dataclass(frozen=True)
-class Run:
+class GlobalState:
     """A global state. made(m): event m has occurred. past(p, m): p knows of m. local(p), known(p), received(p): the
     state, known events and received copies of p. known_before(m): the past of event m. content(c): the content of copy
     c. happened: the set of events so far."""
@@ -182,9 +184,9 @@ class Run:
     happened: z3.ExprRef
 
 
-def some_run() -> Run:
+def some_global_state() -> GlobalState:
     """Return an arbitrary global state, made of uninterpreted functions."""
-    return Run(
+    return GlobalState(
         Function("made", Message, Bool),
         Function("past", Process, Message, Bool),
         Function("local", Process, Local),
@@ -196,7 +198,7 @@ def some_run() -> Run:
     )
 
 
-def initial(s: Run) -> z3.BoolRef:
+def initial(s: GlobalState) -> z3.BoolRef:
     """Return the initial condition: every process is in a start state, and no event has occurred."""
     start = And(starts(p, s.local(p)), s.known(p) == nothing, s.received(p) == no_copies)
     return And(
@@ -208,12 +210,12 @@ def initial(s: Run) -> z3.BoolRef:
     )
 
 
-def step(s: Run, i: z3.ExprRef) -> Run:
+def after_step(s: GlobalState, i: z3.ExprRef) -> GlobalState:
     """Return the global state in which i has the next state from the step result A."""
     return replace(s, local=lambda p: If(p == i, state_of(A), s.local(p)))
 
 
-def event(s: Run, i: z3.ExprRef, M: z3.ExprRef) -> Run:
+def after_event(s: GlobalState, i: z3.ExprRef, M: z3.ExprRef) -> GlobalState:
     """Return the global state after i performs the event M."""
     return replace(
         s,
@@ -226,7 +228,7 @@ def event(s: Run, i: z3.ExprRef, M: z3.ExprRef) -> Run:
     )
 
 
-def receipt(s: Run, C: z3.ExprRef) -> Run:
+def after_receipt(s: GlobalState, C: z3.ExprRef) -> GlobalState:
     """Return the global state after the copy C is received."""
     news = lambda p, m: And(p == to(C), Or(m == of(C), hb(m, of(C))))  # noqa: E731
     return replace(
@@ -237,7 +239,7 @@ def receipt(s: Run, C: z3.ExprRef) -> Run:
     )
 
 
-def may_make(s: Run, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+def may_occur(s: GlobalState, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: M is the next event of i, has i's current past, and stays within the bound."""
     own = Implies(sender(m) == i, s.made(m) == before(m, M))
     return And(
@@ -248,32 +250,32 @@ def may_make(s: Run, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     )
 
 
-def in_transit(s: Run, c: z3.ExprRef) -> z3.BoolRef:
+def in_transit(s: GlobalState, c: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: the copy c, or a duplicate of it, may be in transit."""
     return And(s.made(of(c)), Or(Not(holds(s.received(to(c)), c)), repeated(c)))
 
 
-def may_arrive(s: Run, c: z3.ExprRef) -> z3.BoolRef:
+def may_arrive(s: GlobalState, c: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: c is in transit, and no copy ahead of it in its channel blocks it."""
     in_channel = And(s.made(of(e)), Not(holds(s.received(to(e)), e)), Not(lost(e)))
     return And(in_transit(s, c), ForAll([e], Not(And(ahead(e, c), in_channel, blocks(s.local(to(c)), e)))))
 
 
-def actions(s: Run) -> tuple[Action, ...]:
+def actions(s: GlobalState) -> tuple[Action, ...]:
     """Return the four kinds of step: with or without a receipt, and with or without an event."""
     there, arrived = s.local(to(C)), may_arrive(s, C)
-    after = receipt(s, C)
+    after = after_receipt(s, C)
     return (
-        Action("a step by itself", moves(s.local(i), A), step(s, i)),
-        Action("an event", And(may_make(s, i, M), sends(s.local(i), M, A)), step(event(s, i, M), i)),
-        Action("a receipt", And(arrived, receives(there, s.content(C), C, A)), step(after, to(C))),
+        Action("a step by itself", moves(s.local(i), A), after_step(s, i)),
+        Action("an event", And(may_occur(s, i, M), sends(s.local(i), M, A)), after_step(after_event(s, i, M), i)),
+        Action("a receipt", And(arrived, receives(there, s.content(C), C, A)), after_step(after, to(C))),
         Action("a receipt that is an event",
-               And(arrived, may_make(after, to(C), M), answers(there, s.content(C), C, M, A)),
-               step(event(after, to(C), M), to(C))),
+               And(arrived, may_occur(after, to(C), M), answers(there, s.content(C), C, M, A)),
+               after_step(after_event(after, to(C), M), to(C))),
     )  # fmt: skip
 
 
-def facts(s: Run) -> list[tuple[str, z3.BoolRef]]:
+def facts(s: GlobalState) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant: known events form a closed past, and the closure has every state and copy."""
     return [
         ("what is known is made", ForAll([p, m], Implies(s.past(p, m), s.made(m)))),
@@ -296,7 +298,7 @@ def facts(s: Run) -> list[tuple[str, z3.BoolRef]]:
     ]  # fmt: skip
 
 
-def meeting(s: Run, action: Action) -> Named:
+def receipt_lemmas(s: GlobalState, action: Action) -> NamedFormulas:
     """Return the lemmas that, before a receipt, the receiver's state and the copy are compatible."""
     if not action.name.startswith("a receipt"):
         return ()
@@ -304,9 +306,9 @@ def meeting(s: Run, action: Action) -> Named:
     return (*compatible(s.known(to(C)), s.received(to(C)), C, s.known_before(of(C))), front)
 
 
-X = some_run()
+X = some_global_state()
 ONE, OTHER = with_one(nothing, M), with_one(nothing, of(C))
-FEW = And(
+SMALL_MODEL = And(
     ForAll([m], Or(m == M, m == of(C))),
     ForAll([p], Or(p == i, p == to(C))),
     ForAll([c], c == C),
@@ -318,15 +320,15 @@ FEW = And(
 """Size limits for non-vacuity checks: two events, two processes and one local state."""
 
 
-def covering(steps: Steps) -> WitnessedInduction[Run]:
+def coverage_induction(steps: Steps) -> WitnessedInduction[GlobalState]:
     """Return the induction that a closure under the enabled rules covers every run."""
     return WitnessedInduction(
         "histories",
         X,
-        (*MESSAGES, *SETS, *CHANNELS, *rules(steps)),
+        (*MESSAGE_AXIOMS, *SET_AXIOMS, *CHANNEL_AXIOMS, *closure_rules(steps)),
         initial,
         facts,
         lambda s, _: actions(s),
-        meeting,
-        small=lambda s: FEW,
+        receipt_lemmas,
+        small=lambda s: SMALL_MODEL,
     )

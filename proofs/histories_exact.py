@@ -16,9 +16,9 @@ from dataclasses import dataclass
 import z3
 from z3 import And, BoolVal, Const, ForAll, Function, If, Implies, Not, Or
 
-from .claims import Named
+from .claims import NamedFormulas
 from .conditions import Condition
-from .histories import CHANNELS, Copy, ahead, c, e, of, to
+from .histories import CHANNEL_AXIOMS, Copy, ahead, c, e, of, to
 from .pasts import Bool, Message, Process, Relation, hb, m, n, p, sender, x
 from .steps import Action, Steps
 from .witnessed import WitnessedInduction
@@ -35,7 +35,7 @@ via = Function("via", Message, Message, Copy)
 
 
 @dataclass(frozen=True)
-class Known:
+class Knowledge:
     """The knowledge of process `owner`. past(m): it knows event m. own(c): it has received copy c. brought(m): the copy
     through which it learned of m."""
 
@@ -55,7 +55,7 @@ def comes_with(c: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
     return Or(m == of(c), hb(m, of(c)))
 
 
-def sound(known: Known) -> Named:
+def well_formed(known: Knowledge) -> NamedFormulas:
     """Return the conjuncts that all knowledge in the closure satisfies."""
     both = And(known.past(m), known.past(n), sender(m) == sender(n))
     came = And(known.own(known.brought(m)), comes_with(known.brought(m), m))
@@ -74,20 +74,22 @@ def sound(known: Known) -> Named:
     )  # fmt: skip
 
 
-def before_event(x: z3.ExprRef) -> Known:
+def before_event(x: z3.ExprRef) -> Knowledge:
     """Return the knowledge just before event x, including a copy received in the same step."""
-    return Known(sender(x), lambda m: hb(m, x), lambda c: own_before(x, c), lambda m: via(x, m))
+    return Knowledge(sender(x), lambda m: hb(m, x), lambda c: own_before(x, c), lambda m: via(x, m))
 
 
 ANY = Const("any event", Message)
-EVENTS = (
-    *((f"before an event {name}", ForAll([ANY], formula)) for name, formula in sound(before_event(ANY))),
+EVENT_AXIOMS = (
+    *((f"before an event {name}", ForAll([ANY], formula)) for name, formula in well_formed(before_event(ANY))),
     ("no event is before itself", ForAll([m], Not(hb(m, m)))),
 )
 """Axioms about every event. They hold because the knowledge before it is in the closure (see `rule_conditions`)."""
 
 M, C = Const("M", Message), Const("C", Copy)
-HERE = Known(to(C), Function("here", Message, Bool), Function("own", Copy, Bool), Function("brought", Message, Copy))
+HERE = Knowledge(
+    to(C), Function("here", Message, Bool), Function("own", Copy, Bool), Function("brought", Message, Copy)
+)
 """An arbitrary process state in the closure, at the destination of the copy C."""
 
 
@@ -96,7 +98,7 @@ def union(m: z3.ExprRef) -> z3.BoolRef:
     return Or(HERE.past(m), comes_with(C, m))
 
 
-def compatible(steps: Steps) -> Named:
+def compatible(steps: Steps) -> NamedFormulas:
     """Return the compatibility conditions, numbered as in the README. The third follows since the state's past is
     closed. The fifth bounds the number of events, and the replay performs only those of the union."""
     agree = Or(HERE.past(n), comes_with(C, m))
@@ -108,35 +110,37 @@ def compatible(steps: Steps) -> Named:
     return tuple((label, formula) for label, formula in everything if steps(label, True, False))
 
 
-def given(steps: Steps) -> Named:
+def axioms(steps: Steps) -> NamedFormulas:
     """Return the assumptions: the state and the copy are in the closure and are compatible."""
-    return (*EVENTS, *CHANNELS, *sound(HERE), *compatible(steps))
+    return (*EVENT_AXIOMS, *CHANNEL_AXIOMS, *well_formed(HERE), *compatible(steps))
 
 
-def rules(steps: Steps) -> Iterable[Condition]:
+def rule_conditions(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the closure rules preserve `well_formed`."""
-    nothing = Known(to(C), lambda m: BoolVal(False), lambda c: BoolVal(False), lambda m: C)
-    for name, formula in sound(nothing):
+    nothing = Knowledge(to(C), lambda m: BoolVal(False), lambda c: BoolVal(False), lambda m: C)
+    for name, formula in well_formed(nothing):
         yield Condition(f"at first {name}", (), formula)
-    state = tuple(formula for _, formula in sound(HERE))
+    state = tuple(formula for _, formula in well_formed(HERE))
     made = (sender(M) == to(C), ForAll([m], hb(m, M) == HERE.past(m)), ForAll([c], own_before(M, c) == HERE.own(c)))
     this = before_event(M)
-    for name, formula in sound(Known(this.owner, this.past, this.own, HERE.brought)):
+    for name, formula in well_formed(Knowledge(this.owner, this.past, this.own, HERE.brought)):
         yield Condition(f"before the event {name}", (*state, *made), formula)
     new = Not(HERE.past(M))  # an event is told apart by its past, so that it cannot lie in it
     yield Condition("no event is before itself", (*made, new), Not(hb(M, M)))
-    events = tuple(formula for _, formula in EVENTS)
-    after = Known(to(C), lambda m: Or(m == M, HERE.past(m)), HERE.own, HERE.brought)
-    for name, formula in sound(after):
+    events = tuple(formula for _, formula in EVENT_AXIOMS)
+    after = Knowledge(to(C), lambda m: Or(m == M, HERE.past(m)), HERE.own, HERE.brought)
+    for name, formula in well_formed(after):
         yield Condition(f"after an event {name}", (*events, *state, *made, new), formula)
-    received = Known(to(C), union, lambda c: Or(c == C, HERE.own(c)), lambda m: If(HERE.past(m), HERE.brought(m), C))
+    received = Knowledge(
+        to(C), union, lambda c: Or(c == C, HERE.own(c)), lambda m: If(HERE.past(m), HERE.brought(m), C)
+    )
     front = steps("front", ForAll([e], Implies(And(STRICT, ahead(e, C)), HERE.own(e))), BoolVal(True))
-    for name, formula in sound(received):
-        yield Condition(f"after a receipt {name}", (*(formula for _, formula in given(steps)), front), formula)
+    for name, formula in well_formed(received):
+        yield Condition(f"after a receipt {name}", (*(formula for _, formula in axioms(steps)), front), formula)
 
 
 @dataclass(frozen=True)
-class Script:
+class Replay:
     """The state of a run that replays the union. made(x): event x has occurred. got(c): copy c is received. past(p, m):
     p knows of m. brought(p, m): the copy through which p learned of m."""
 
@@ -146,9 +150,9 @@ class Script:
     brought: Relation
 
 
-def some_script() -> Script:
+def some_replay() -> Replay:
     """Return an arbitrary replay state, made of uninterpreted functions."""
-    return Script(
+    return Replay(
         Function("made", Message, Bool),
         Function("got", Copy, Bool),
         Function("past", Process, Message, Bool),
@@ -156,15 +160,15 @@ def some_script() -> Script:
     )
 
 
-def initial(s: Script) -> z3.BoolRef:
+def initial(s: Replay) -> z3.BoolRef:
     """Return the initial condition: no event has occurred."""
     return And(ForAll([m], Not(s.made(m))), ForAll([c], Not(s.got(c))), ForAll([p, m], Not(s.past(p, m))))
 
 
-def receive(s: Script, name: str, guard: z3.BoolRef) -> Action:
+def receive(s: Replay, name: str, guard: z3.BoolRef) -> Action:
     """Return the action that receives the copy N under `guard`."""
     news = lambda p, m: And(p == to(N), comes_with(N, m), Not(s.past(p, m)))  # noqa: E731
-    after = Script(
+    after = Replay(
         made=s.made,
         got=lambda c: Or(s.got(c), c == N),
         past=lambda p, m: Or(s.past(p, m), news(p, m)),
@@ -173,21 +177,21 @@ def receive(s: Script, name: str, guard: z3.BoolRef) -> Action:
     return Action(name, And(Not(s.got(N)), guard), after)
 
 
-def is_next(s: Script, X: z3.ExprRef) -> z3.BoolRef:
+def is_next(s: Replay, X: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: X is an event of the union that has not occurred, although its whole past has."""
     return And(union(X), Not(s.made(X)), ForAll([m], Implies(hb(m, X), s.made(m))))
 
 
-def all_made(s: Script) -> z3.BoolRef:
+def all_made(s: Replay) -> z3.BoolRef:
     """Return the formula: all events of the union have occurred."""
     return ForAll([m], Implies(union(m), s.made(m)))
 
 
-def actions(s: Script) -> tuple[Action, ...]:
+def actions(s: Replay) -> tuple[Action, ...]:
     """Return the replay's actions. The process of the next event X receives the copies that preceded X, and then
     performs X. At the end, the receiver of C receives the remaining copies of its state."""
     ready = And(is_next(s, X), ForAll([c], Implies(own_before(X, c), s.got(c))))
-    made = Script(
+    made = Replay(
         made=lambda m: Or(s.made(m), m == X),
         got=s.got,
         past=lambda p, m: Or(s.past(p, m), And(p == sender(X), m == X)),
@@ -200,7 +204,7 @@ def actions(s: Script) -> tuple[Action, ...]:
     )
 
 
-def facts(s: Script) -> list[tuple[str, z3.BoolRef]]:
+def facts(s: Replay) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant of the replay."""
     brought = s.brought(p, m)
     came = And(s.got(brought), to(brought) == p, comes_with(brought, m))
@@ -222,8 +226,8 @@ def facts(s: Script) -> list[tuple[str, z3.BoolRef]]:
 
 
 X, N = Const("X", Message), Const("N", Copy)
-S = some_script()
-FEW = And(
+S = some_replay()
+SMALL_MODEL = And(
     ForAll([m], Or(m == of(C), m == X, m == of(N))),
     ForAll([c], Or(c == C, c == N)),
     ForAll([p], Or(p == to(C), p == to(N), p == sender(X), p == sender(of(N)))),
@@ -231,8 +235,8 @@ FEW = And(
 """Size limits for non-vacuity checks: a few events and processes, and two copies."""
 
 
-def script(steps: Steps) -> WitnessedInduction[Script]:
+def replay_induction(steps: Steps) -> WitnessedInduction[Replay]:
     """Return the induction over the replay of the union's events."""
     return WitnessedInduction(
-        "the union", S, given(steps), initial, facts, lambda s, _: actions(s), small=lambda s: FEW
+        "the union", S, axioms(steps), initial, facts, lambda s, _: actions(s), small=lambda s: SMALL_MODEL
     )

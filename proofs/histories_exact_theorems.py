@@ -10,7 +10,7 @@ from collections.abc import Iterable
 import z3
 from z3 import And, ForAll, Implies, Not
 
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
 from .histories import ahead, c, of, to
 from .histories_exact import (
@@ -25,18 +25,18 @@ from .histories_exact import (
     all_made,
     is_next,
     own_before,
-    rules,
-    script,
+    replay_induction,
+    rule_conditions,
     union,
 )
 from .pasts import hb, m, sender
 from .steps import ALL_STEPS, Steps
 
 
-def met(steps: Steps) -> Iterable[Condition]:
+def replay_succeeds(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that each replay step is possible and gives its event the right past, that a next event
     exists until all have occurred, and that the state and the copy finally coexist."""
-    known = script(steps).hypotheses
+    known = replay_induction(steps).hypotheses
     receipt, event, last = (action.guard for action in actions(S))
 
     def in_transit(c: z3.ExprRef) -> z3.BoolRef:
@@ -66,12 +66,12 @@ def met(steps: Steps) -> Iterable[Condition]:
     yield Condition("no other event is made", end, ForAll([m], S.made(m) == union(m)))
 
 
-CLAIMS = (
-    Claim("H-EXACT", "checker/histories/README.md",
+THEOREMS = (
+    Theorem("H-EXACT", "checker/histories/README.md",
           "with full pasts nothing else is met: a state and a copy that are compatible are together in a run, which "
           "makes just the events that they know",
-          conditions=lambda steps: [*rules(steps), *script(steps).conditions(), *met(steps)],
-          witness=lambda: script(ALL_STEPS).witnesses(), steps=LABELS,
+          conditions=lambda steps: [*rule_conditions(steps), *replay_induction(steps).conditions(), *replay_succeeds(steps)],
+          witness=lambda: replay_induction(ALL_STEPS).witnesses(), steps=LABELS,
           assumptions=("an event tells the state of its process and what its copies carry (of direct models: both are "
                        "functions of the past)",
                        "channels are unordered or FIFO, and lose and repeat no copy"),

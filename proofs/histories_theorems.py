@@ -10,12 +10,11 @@ from collections.abc import Iterable
 import z3
 from z3 import And, ForAll, Function, Implies, Not
 
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
 from .histories import (
     LABELS,
     A,
-    Answer,
     C,
     Content,
     Copies,
@@ -27,15 +26,16 @@ from .histories import (
     Messages,
     Q,
     R,
+    StepResult,
     X,
     a,
     actions,
-    all_of,
     answers,
     at_front,
     brought,
     compatible,
-    covering,
+    coverage_induction,
+    formulas_of,
     i,
     in_copies,
     in_states,
@@ -53,23 +53,23 @@ from .steps import ALL_STEPS, Steps
 STATE = (Process, Messages, Copies, Local)
 COPY = (Copy, Messages, Content)
 bad_state = Function("bad_state", *STATE, Bool)
-bad_move = Function("bad_move", *STATE, Answer, Bool)
-bad_event = Function("bad_event", *STATE, Message, Answer, Bool)
+bad_move = Function("bad_move", *STATE, StepResult, Bool)
+bad_event = Function("bad_event", *STATE, Message, StepResult, Bool)
 bad_pair = Function("bad_pair", *STATE, *COPY, Bool)
-bad_receipt = Function("bad_receipt", *STATE, *COPY, Answer, Bool)
-bad_answer = Function("bad_answer", *STATE, *COPY, Message, Answer, Bool)
+bad_receipt = Function("bad_receipt", *STATE, *COPY, StepResult, Bool)
+bad_answer = Function("bad_answer", *STATE, *COPY, Message, StepResult, Bool)
 """Arbitrary violation predicates: on process states, on each kind of step, and on a state together with a copy that the
 model may hold back."""
 
 
-def covered(steps: Steps) -> Iterable[Condition]:
+def coverage(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a run's states and copies are compatible, and its violations are in the closure."""
-    known = covering(steps).hypotheses
+    known = coverage_induction(steps).hypotheses
     for name, formula in compatible(X.known(to(C)), X.received(to(C)), C, X.known_before(of(C))):
         yield Condition(f"what is together is compatible, {name}", (*known, in_transit(X, C)), formula)
     state, pair, bound = (p, K, R, L), (C, Q, a), (p, K, R, L, C, Q, a, M, A)
     there = in_states(*state)
-    together = And(there, in_copies(*pair), to(C) == p, *all_of(compatible(K, R, C, Q)))
+    together = And(there, in_copies(*pair), to(C) == p, *formulas_of(compatible(K, R, C, Q)))
     allowed = And(together, at_front(R, L, C))
     after = brought(K, C, Q)
     here = (i, X.known(i), X.received(i), X.local(i))
@@ -92,11 +92,11 @@ def covered(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"a property of {name}", (*known, never, happens), Not(is_bad))
 
 
-CLAIMS = (
-    Claim("H-COVER", "checker/histories/README.md",
+THEOREMS = (
+    Theorem("H-COVER", "checker/histories/README.md",
           "every run is covered: what no local step of the closure violates is violated in no run",
-          conditions=lambda steps: [*covering(steps).conditions(), *covered(steps)],
-          witness=lambda: covering(ALL_STEPS).witnesses(), steps=LABELS,
+          conditions=lambda steps: [*coverage_induction(steps).conditions(), *coverage(steps)],
+          witness=lambda: coverage_induction(ALL_STEPS).witnesses(), steps=LABELS,
           assumptions=("a step is taken by one process from its own state and at most one copy",
                        "channels are unordered or FIFO; a copy and its receiver's state decide if it may be overtaken",
                        "the closure allows the losses and duplicates of the run; how it counts them is not proved"),

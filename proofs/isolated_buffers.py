@@ -14,19 +14,19 @@ import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntSort, Not, Or
 
 from . import permission
-from .claims import Claim, Named
+from .claims import NamedFormulas, Theorem
 from .counting import Number, number
-from .lemmas import InductionByLemmas
+from .lemmas import SmallInduction
 from .pasts import Bool, Message, Process, Relation, before, delivered_before, k, m, n, p, q, sender, x
-from .permission import UNICAST, HeldBack, M, honest, obeys_both_rules, receiver
-from .permits import NUMBERED, adding, also, setting
+from .permission import UNICAST, M, SenderState, honest, obeys_both_rules, receiver
+from .permits import NUMBERING_AXIOMS, with_changes, with_entry, with_member
 from .steps import Action, Steps
 
 LABELS = ("i2", "i5", "i8")
 
 
 @dataclass(frozen=True)
-class Isolated(HeldBack):
+class Isolated(SenderState):
     """The state. ld(p, s), lp(p, s): the last message of s that p has delivered, and has a permit for. dv(m, s): ld at
     the send of m. needs(m): m needs a permit. acked(m): m is acknowledged. granted(m): its permit is sent."""
 
@@ -61,22 +61,22 @@ def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
     is_head = ForAll([m], Implies(And(before(m, M), receiver(m) == j), s.transmitted(m)))
     has_permits = ForAll([q], Implies(q != j, s.dv(M, q) <= s.lp(i, q)))
     return (
-        also(permission.send(s, M),
+        with_changes(permission.send(s, M),
              needs=lambda m: If(m == M, steps("i2", Not(others_acked), BoolVal(False)), s.needs(m)),
              dv=lambda m, q: If(m == M, s.ld(i, q), s.dv(m, q))),
         permission.transmit(s, M, And(is_head, steps("i5", has_permits, true))),
-        also(permission.deliver(s, M, permission.is_next(s, M)),
-             ld=setting(s.ld, j, i, t), lp=setting(s.lp, j, i, If(s.needs(M), s.lp(j, i), t))),
+        with_changes(permission.deliver(s, M, permission.is_next(s, M)),
+             ld=with_entry(s.ld, j, i, t), lp=with_entry(s.lp, j, i, If(s.needs(M), s.lp(j, i), t))),
         Action("acknowledgement", And(s.pasts.sent(M), Or(s.delivered(M), Not(honest(j)))),
                replace(s, acked=lambda m: Or(s.acked(m), m == M, And(before(m, M), receiver(m) == j)))),
         Action("grant", And(s.acked(M), s.needs(M), Not(s.granted(M)), steps("i8", others_acked, true)),
-               replace(s, granted=adding(s.granted, M))),
+               replace(s, granted=with_member(s.granted, M))),
         Action("permit", s.granted(M),
-               replace(s, lp=setting(s.lp, j, i, If(And(s.lp(j, i) < t, t <= s.ld(j, i)), t, s.lp(j, i))))),
+               replace(s, lp=with_entry(s.lp, j, i, If(And(s.lp(j, i) < t, t <= s.ld(j, i)), t, s.lp(j, i))))),
     )  # fmt: skip
 
 
-def invariant(s: Isolated) -> Named:
+def invariant(s: Isolated) -> NamedFormulas:
     """Return the inductive invariant about the vectors, acknowledgements and permits."""
     sent = s.pasts.sent
     return [
@@ -94,9 +94,9 @@ def invariant(s: Isolated) -> Named:
     ]  # fmt: skip
 
 
-INDUCTION = InductionByLemmas("isolated buffers", S, NUMBERED, initial, invariant, actions)
-CLAIMS = (
-    Claim("C-IB-ORDER", "Patel, Kshemkalyani 2026, in the form of models/README.md",
+INDUCTION = SmallInduction("isolated buffers", S, NUMBERING_AXIOMS, initial, invariant, actions)
+THEOREMS = (
+    Theorem("C-IB-ORDER", "Patel, Kshemkalyani 2026, in the form of models/README.md",
           "isolated buffers enforce permission to send, and so causal order at every process that acknowledges only "
           "what it has delivered", (INDUCTION, permission.INDUCTION), partial(obeys_both_rules, INDUCTION),
           assumptions=(UNICAST, "channels are reliable and FIFO", "no queue is ever full (IB-2a)",

@@ -84,7 +84,7 @@ def initial(s: Jang) -> z3.BoolRef:
     return And(s.pasts.initially(), ForAll([p, m], Not(s.tuple(p, m))), ForAll([p, q], Not(s.heard(p, q))))
 
 
-def pruned(tuples: Relation, D: Relation) -> Relation:
+def prune(tuples: Relation, D: Relation) -> Relation:
     """Return the tuples of one CI without the empty ones, except each sender's latest (S3 and R9)."""
     return lambda m: And(
         tuples(m), Or(Exists([left], D(m, left)), Not(Exists([later], And(tuples(later), before(m, later)))))
@@ -103,7 +103,7 @@ def send(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
     def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
         return steps("S2 strike", And(s.D(i, m, d), Not(dest(M, d))), s.D(i, m, d))
 
-    left = steps("S3", pruned(CI, D), CI)
+    left = steps("S3", prune(CI, D), CI)
 
     def carried(m: z3.ExprRef) -> z3.BoolRef:
         return steps("S4", left(m), BoolVal(False))
@@ -139,7 +139,7 @@ def in_transit(s: Jang, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     return And(s.pasts.sent(M), dest(M, i), Not(s.pasts.delivered(i, M, i)))
 
 
-def united(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> tuple[Relation, Relation]:
+def merge_tuples(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> tuple[Relation, Relation]:
     """Return the tuples of CI and their sets D after steps R4 to R7."""
 
     def CI(m: z3.ExprRef) -> z3.BoolRef:
@@ -172,13 +172,13 @@ def united(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> t
 
 def receive(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action RECEIVE: i receives and delivers M."""
-    union, D_union = united(s, i, M, steps)
+    union, D_union = merge_tuples(s, i, M, steps)
 
     def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
         again = Exists([other], And(union(other), before(m, other), D_union(other, d)))
         return steps("R8", And(D_union(m, d), Not(again)), D_union(m, d))
 
-    tuples = steps("R9", pruned(union, D), union)
+    tuples = steps("R9", prune(union, D), union)
     heard = steps("R3", lambda p, q: Or(s.heard(p, q), And(p == i, q == sender(M))), s.heard)
     DLV = steps("R3", lambda p, q: If(And(p == i, q == sender(M)), M, s.DLV(p, q)), s.DLV)
     after = replace(

@@ -12,16 +12,16 @@ import z3
 from z3 import And, Exists, ForAll, Function, Implies, Not, Or
 
 from . import jang, ks
-from .claims import Claim, Refutation
-from .concrete_runs import started, world_of
+from .claims import Refutation, Theorem
+from .concrete_runs import interpretation_of, start_run
 from .conditions import Condition
 from .jang import left
-from .jang_theorems import INDUCTION, KNOWN, NO_SELF, S, claim
+from .jang_theorems import HYPOTHESES, INDUCTION, NO_SELF, S, make_theorem
+from .ks_safety import HYPOTHESES as KS_KNOWN
 from .ks_safety import INDUCTION as KS_INDUCTION
-from .ks_safety import KNOWN as KS_KNOWN
 from .ks_safety import S as KS
-from .ks_sizes import has_place
-from .lemmas import chosen, few
+from .ks_sizes import is_place
+from .lemmas import select_facts, size_limit
 from .pasts import Message, Process, before, d, dest, k, m, n, p, sender, x
 from .safety import RELIABLE, M, j
 from .steps import Steps
@@ -30,47 +30,49 @@ place = Function("place", Process, Message, Process)
 place_m = Function("place_m", Message, Message, Process)
 
 
-def full(p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+def is_latest_or_nonempty(p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: the tuple of m in CI of p is its sender's latest, or its D is not empty."""
     return Or(Exists([left], S.D(p, m, left)), Not(Exists([k], And(S.tuple(p, k), before(m, k)))))
 
 
-def sizes(steps: Steps) -> Iterable[Condition]:
+def size_bound(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for at most n - 1 tuples per sender: their places differ, and none is the sender. The one
     empty tuple that S5 may leave in the sender's own CI is counted separately."""
-    places = ForAll([m], Implies(S.tuple(p, m), has_place(lambda d: S.D(p, m, d), place(p, m), m)))
+    places = ForAll([m], Implies(S.tuple(p, m), is_place(lambda d: S.D(p, m, d), place(p, m), m)))
     two = And(S.tuple(p, m), S.tuple(p, n), sender(m) == sender(n))
-    unlike = And(two, m != n, full(p, m), full(p, n))
-    yield Condition("J-B1: places in CI", (*KNOWN, places, unlike), place(p, m) != place(p, n))
-    yield Condition("J-B1: the sender is no place in CI", (*KNOWN, places, S.tuple(p, m)), place(p, m) != sender(m))
-    left = And(S.tuple(p, m), Not(full(p, m)))
-    yield Condition("J-B1: the empty tuple before the latest is the process's own", (*KNOWN, left), sender(m) == p)
-    both = And(two, Not(full(p, m)), Not(full(p, n)))
-    yield Condition("J-B1: it is one at most", (*KNOWN, both), m == n)
+    unlike = And(two, m != n, is_latest_or_nonempty(p, m), is_latest_or_nonempty(p, n))
+    yield Condition("J-B1: places in CI", (*HYPOTHESES, places, unlike), place(p, m) != place(p, n))
+    yield Condition(
+        "J-B1: the sender is no place in CI", (*HYPOTHESES, places, S.tuple(p, m)), place(p, m) != sender(m)
+    )
+    left = And(S.tuple(p, m), Not(is_latest_or_nonempty(p, m)))
+    yield Condition("J-B1: the empty tuple before the latest is the process's own", (*HYPOTHESES, left), sender(m) == p)
+    both = And(two, Not(is_latest_or_nonempty(p, m)), Not(is_latest_or_nonempty(p, n)))
+    yield Condition("J-B1: it is one at most", (*HYPOTHESES, both), m == n)
     sent = S.pasts.sent(x)
-    places = ForAll([m], Implies(S.CI_m(x, m), has_place(lambda d: S.D_m(x, m, d), place_m(x, m), m)))
+    places = ForAll([m], Implies(S.CI_m(x, m), is_place(lambda d: S.D_m(x, m, d), place_m(x, m), m)))
     two = And(S.CI_m(x, m), S.CI_m(x, n), sender(m) == sender(n), m != n)
-    yield Condition("J-B1: places in CI_m", (*KNOWN, sent, places, two), place_m(x, m) != place_m(x, n))
-    alone = (*KNOWN, sent, places, S.CI_m(x, m))
+    yield Condition("J-B1: places in CI_m", (*HYPOTHESES, sent, places, two), place_m(x, m) != place_m(x, n))
+    alone = (*HYPOTHESES, sent, places, S.CI_m(x, m))
     yield Condition("J-B1: the sender is no place in CI_m", alone, place_m(x, m) != sender(m))
 
 
-def too_many() -> Sequence[Condition]:
+def refute_size_bound() -> Sequence[Condition]:
     """Refute the printed bound: of three processes, 1 sends to 3, 2 and 2, and has three tuples of its own."""
-    world = world_of(a=(1, {3}), b=(1, {2}), c=(1, {2}))
-    run = started(world, jang.some_state(), jang.initial)
+    world = interpretation_of(a=(1, {3}), b=(1, {2}), c=(1, {2}))
+    run = start_run(world, jang.some_state(), jang.initial)
     for name in world.sends:
         run = run.step(lambda s, name=name: jang.send(s, world.process(1), world.message(name)))  # type: ignore[misc]
     three = And(*(run.state.tuple(world.process(1), world.message(name)) for name in world.sends))
     return [run.condition("J-B1 as printed: at most n - 1 tuples of one sender", Not(three))]
 
 
-def r6_with_unicasts() -> Sequence[Condition]:
+def refute_r6_remark() -> Sequence[Condition]:
     """Refute that R6 matters only for multicast. Process 1 sends to 3, which delivers and replies. At 1, CI says that
     the first message must reach 3 and CI_m does not, so R6 removes it."""
-    world = world_of(a=(1, {3}), b=(3, {1}))
+    world = interpretation_of(a=(1, {3}), b=(3, {1}))
     P, named = world.process, world.message
-    run = started(world, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), named("a")))
+    run = start_run(world, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), named("a")))
     run = run.step(lambda s: jang.receive(s, P(3), named("a"))).step(lambda s: jang.send(s, P(3), named("b")))
     without_R6 = jang.receive(run.state, P(1), named("b"), Steps(frozenset({"R6 CI", "R6 CI_m"}))).after
     run = run.step(lambda s: jang.receive(s, P(1), named("b")))
@@ -79,53 +81,53 @@ def r6_with_unicasts() -> Sequence[Condition]:
     return [run.condition("J-I4 as printed: without multicast R6 changes nothing", same)]
 
 
-def same_facts(steps: Steps) -> Iterable[Condition]:
+def equivalent_to_ks(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that Jang and KS hold the same facts over the same pasts. A joint action is one action of
     each system. Each invariant concerns only its own relations and the pasts, so both are preserved."""
     assert KS.pasts == S.pasts
-    known = (*KNOWN, *KS_KNOWN)
+    known = (*HYPOTHESES, *KS_KNOWN)
     copy = jang.in_transit(S, j, M)
     yield Condition("J-14: the same copies are receivable", (*known, copy), jang.ready(S, j, M) == ks.ready(KS, j, M))
-    exact = chosen(jang.exactness(S), "CI is exact") + chosen(ks.facts(KS), "LOG is exact")
+    exact = select_facts(jang.exactness(S), "CI is exact") + select_facts(ks.facts(KS), "LOG is exact")
     stored = And(S.tuple(p, m), S.D(p, m, d)) == And(KS.entry(p, m), KS.D(p, m, d))
     yield Condition("J-14: CI and LOG", exact, stored)
-    exact = chosen(jang.exactness(S), "CI_m is exact", "DC is exact") + chosen(ks.facts(KS), "O_M is exact")
+    exact = select_facts(jang.exactness(S), "CI_m is exact", "DC is exact") + select_facts(ks.facts(KS), "O_M is exact")
     carried = Or(And(S.CI_m(x, m), S.D_m(x, m, d)), And(S.DC(x, j, m), d == j))
     same = carried == And(KS.O(x, j, m), KS.OD(x, j, m, d))
     yield Condition("J-14: CI_m with DC, and O_M", (*exact, S.pasts.sent(x), dest(x, j)), same)
 
 
-def both_possible() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
+def joint_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     """Yield the non-vacuity check that both invariants can hold with a ready copy in transit."""
-    yield "J-14: both at once", (*KNOWN, *KS_KNOWN, jang.in_transit(S, j, M), jang.ready(S, j, M), *few(2))
+    yield "J-14: both at once", (*HYPOTHESES, *KS_KNOWN, jang.in_transit(S, j, M), jang.ready(S, j, M), *size_limit(2))
 
 
-CLAIMS: tuple[Claim, ...] = (
-    claim(
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
         "C-J-B1",
         "Section 6.1",
         'a component of CI has at most n-1 tuples ("one for each process")',
-        sizes,
-        refutation=Refutation(too_many, ("jang", "--sends", "3", "--property", "C-J-B1"), 3),
+        size_bound,
+        refutation=Refutation(refute_size_bound, ("jang", "--sends", "3", "--property", "C-J-B1"), 3),
         repaired="at most n-1 tuples in every component of CI_m, and of CI but for the process's own, which may have "
         "one empty tuple more: at most n",
         on_paper=("injection",),
         assumptions=(RELIABLE, NO_SELF, "every message has a destination"),
     ),
-    claim(
+    make_theorem(
         "C-J-I4",
         "Section 4.3",
         "R6 matters only for multicast",
         refutation=Refutation(
-            r6_with_unicasts, ("jang", "--sends", "3", "--dests", "unicast", "--property", "C-J-I4"), 4
+            refute_r6_remark, ("jang", "--sends", "3", "--dests", "unicast", "--property", "C-J-I4"), 4
         ),
     ),
-    claim(
+    make_theorem(
         "J-14",
         "Sections 4.2 and, of KS, 4.3",
         "in one and the same run, the facts of CI and DC of every copy and of every state equal those of KS",
-        same_facts,
+        equivalent_to_ks,
         rests_on=(INDUCTION, KS_INDUCTION),
-        witness=both_possible,
+        witness=joint_witness,
     ),
 )

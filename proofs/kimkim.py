@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
-from .counting import Int, Number, Senders, a, number, some_senders
+from .counting import Int, Number, SenderCounts, a, number, some_senders
 from .pasts import Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
@@ -31,7 +31,7 @@ class KimKim:
     p; and the direct predecessors DPM(x, m) that x carries."""
 
     pasts: Pasts
-    senders: Senders
+    senders: SenderCounts
     top: Callable[..., z3.ExprRef]
     V: Number
     DP: Relation

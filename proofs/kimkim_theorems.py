@@ -11,11 +11,11 @@ from collections.abc import Iterable
 from z3 import And, ForAll, Implies, Not, Or
 
 from . import kimkim
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
-from .counting import NUMBERS, number
+from .counting import NUMBER_AXIOMS, number
 from .enabled import is_due, undelivered
-from .pasts import MESSAGES, d, dest, hb, m, n, p, sender
+from .pasts import MESSAGE_AXIOMS, d, dest, hb, m, n, p, sender
 from .safety import M1, RELIABLE, M, delivered_in_order, i, j, send_or_deliver, waiting_copy
 from .steps import Steps
 from .witnessed import WitnessedInduction
@@ -25,7 +25,7 @@ S = kimkim.some_state()
 INDUCTION = WitnessedInduction(
     "Kim-Kim",
     S,
-    (*MESSAGES, *NUMBERS),
+    (*MESSAGE_AXIOMS, *NUMBER_AXIOMS),
     kimkim.initial,
     kimkim.invariant,
     send_or_deliver(kimkim.snd, kimkim.rcv),
@@ -39,22 +39,22 @@ INDUCTION = WitnessedInduction(
         ("the copy itself is not known", Not(s.pasts.past(j, M))),
     ] if action.name == "delivery" else [],
 )  # fmt: skip
-KNOWN = INDUCTION.hypotheses
-ASSUMED = (
+HYPOTHESES = INDUCTION.hypotheses
+ASSUMPTIONS = (
     RELIABLE,
     "one group: every message goes to all other processes; the own copy is delivered at the send",
 )
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     past = S.pasts.past
     yield delivered_in_order("Kim-Kim: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
-    here = (*KNOWN, due)
+    here = (*HYPOTHESES, due)
     yield Condition("Kim-Kim: what is due is known", (*here, hb(M1, M)), past(j, M1))
     counted = S.V(j, sender(M1)) >= number(M1)
-    yield Condition("Kim-Kim: and counted", (*KNOWN, S.pasts.sent(M1), past(j, M1)), counted)
+    yield Condition("Kim-Kim: and counted", (*HYPOTHESES, S.pasts.sent(M1), past(j, M1)), counted)
     yield Condition("Kim-Kim: so are the messages of DPM", (*here, S.DPM(M, M1)), hb(M1, M))
     last = (S.senders.nth(sender(M), number(M) - 1) == M1, number(M) >= 2)
     previous = And(hb(M1, M), sender(M1) == sender(M), number(M1) == number(M) - 1)
@@ -71,35 +71,35 @@ def safe_and_live(steps: Steps) -> Iterable[Condition]:
     yield Condition("Kim-Kim: no send waits", sends, kimkim.snd(S, i, M, steps).guard)
 
 
-def redundant(steps: Steps) -> Iterable[Condition]:
+def sender_test_redundant(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a copy whose direct predecessors are counted is its sender's next message."""
     direct = ForAll([m], Implies(S.DPM(M, m), S.V(j, sender(m)) >= number(m)))
-    here = (*KNOWN, kimkim.in_transit(S, j, M), direct)
+    here = (*HYPOTHESES, kimkim.in_transit(S, j, M), direct)
     above = kimkim.top_before(M, M1)
     named = And(S.DPM(M, above), S.pasts.sent(above), Or(above == M1, hb(M1, above)))
-    yield Condition("Kim-Kim: DPM has the same or a later message", (*KNOWN, S.pasts.sent(M), hb(M1, M)), named)
+    yield Condition("Kim-Kim: DPM has the same or a later message", (*HYPOTHESES, S.pasts.sent(M), hb(M1, M)), named)
     yield Condition("Kim-Kim: which is known", (*here, named), S.pasts.past(j, above))
     closed = (fact for name, fact in kimkim.invariant(S) if name == "pasts are closed")
     suffices = (*closed, named, S.pasts.past(j, above))
     yield Condition("Kim-Kim: DPM suffices", suffices, S.pasts.past(j, M1))
 
 
-def leaves(steps: Steps) -> Iterable[Condition]:
+def predecessors_exact(steps: Steps) -> Iterable[Condition]:
     """Yield the condition that DP holds exactly the maximal messages of the causal past."""
     last = And(S.pasts.past(p, m), ForAll([n], Not(And(S.pasts.past(p, n), hb(m, n)))))
-    yield Condition("Kim-Kim: DP", KNOWN, S.DP(p, m) == last)
+    yield Condition("Kim-Kim: DP", HYPOTHESES, S.DP(p, m) == last)
 
 
 SOURCE = "Kim, Kim 1996, in the form of models/README.md"
-CLAIMS = (
-    Claim("C-B-1-KimKim", SOURCE, "Kim-Kim: safety and liveness", (INDUCTION,), safe_and_live,
-          assumptions=ASSUMED, on_paper=("minimal", "fairness"),
+THEOREMS = (
+    Theorem("C-B-1-KimKim", SOURCE, "Kim-Kim: safety and liveness", (INDUCTION,), safety_and_liveness,
+          assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"),
           steps=tuple(label for label in kimkim.LABELS if label != "d1 sender"),
           witness=waiting_copy("Kim-Kim", INDUCTION, kimkim.rcv),
           formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
-    Claim("C-KK-1", SOURCE, "DP has the messages of the past that no other message of the past follows", (INDUCTION,),
-          leaves, assumptions=ASSUMED),
-    Claim("C-KK-2", SOURCE, "the test of DP suffices: a copy that passes it is the next of its sender", (INDUCTION,),
-          redundant, assumptions=ASSUMED,
+    Theorem("C-KK-1", SOURCE, "DP has the messages of the past that no other message of the past follows", (INDUCTION,),
+          predecessors_exact, assumptions=ASSUMPTIONS),
+    Theorem("C-KK-2", SOURCE, "the test of DP suffices: a copy that passes it is the next of its sender", (INDUCTION,),
+          sender_test_redundant, assumptions=ASSUMPTIONS,
           formula="all that was sent before a copy whose direct predecessors are counted is known at its destination"),
 )  # fmt: skip

@@ -15,12 +15,12 @@ from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal
 from . import bss
 from .bss_theorems import INDUCTION as BSS_INDUCTION
 from .bss_theorems import S as BSS
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
-from .counting import NUMBERS, Int, Number, Senders, a, larger, number, some_senders
+from .counting import NUMBER_AXIOMS, Int, Number, SenderCounts, a, larger, number, some_senders
 from .enabled import undelivered
-from .lemmas import chosen
-from .pasts import MESSAGES, Message, Pasts, Process, d, dest, hb, m, p, sender, some_pasts, x
+from .lemmas import select_facts
+from .pasts import MESSAGE_AXIOMS, Message, Pasts, Process, d, dest, hb, m, p, sender, some_pasts, x
 from .safety import M1, RELIABLE, M, delivered_in_order, j, send_or_deliver, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
@@ -33,7 +33,7 @@ class KSBroadcast:
     """The state: ghost `pasts` and `senders`, the clocks LOG(p, a) and SR(p, a) of p, and O(x, a) on x."""
 
     pasts: Pasts
-    senders: Senders
+    senders: SenderCounts
     LOG: Number
     SR: Number
     O: Number
@@ -66,7 +66,7 @@ def snd(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
         LOG=steps("SND(4)", LOG, s.LOG),
         O=lambda x, a: If(x == M, steps("SND(2)", s.LOG(j, a), IntVal(0)), s.O(x, a)),
     )
-    return Action("SND", And(s.pasts.may_send(j, M), s.senders.takes(j, M), bss.to_all(M)), after)
+    return Action("SND", And(s.pasts.may_send(j, M), s.senders.takes(j, M), bss.is_broadcast(M)), after)
 
 
 def ready(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -117,27 +117,27 @@ def facts(s: KSBroadcast) -> list[tuple[str, z3.BoolRef]]:
 
 S = some_state()
 INDUCTION = WitnessedInduction(
-    "KS, broadcast", S, (*MESSAGES, *NUMBERS), initial, with_pasts(facts), send_or_deliver(snd, rcv)
+    "KS, broadcast", S, (*MESSAGE_AXIOMS, *NUMBER_AXIOMS), initial, with_pasts(facts), send_or_deliver(snd, rcv)
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that RCV(1) holds once a copy's predecessors are delivered."""
     delivered = S.pasts.delivered
     yield delivered_in_order("KS, broadcast: M is delivered before M'", INDUCTION)
     due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
-    here = (*KNOWN, undelivered(S.pasts, j, M), due, a != j, S.O(M, a) >= 1, S.senders.nth(a, S.O(M, a)) == M1)
+    here = (*HYPOTHESES, undelivered(S.pasts, j, M), due, a != j, S.O(M, a) >= 1, S.senders.nth(a, S.O(M, a)) == M1)
     named = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == S.O(M, a), hb(M1, M))
     yield Condition("KS, broadcast: the clock in O_M is that of a message", here, named)
     yield Condition("KS, broadcast: what is due is ready", (*here, named), S.O(M, a) <= S.SR(j, a))
 
 
-OURS = chosen(
+KS_CLOCK_FACTS = select_facts(
     facts(S), "LOG has clocks of messages sent", "LOG is the past",
     "O_M has clocks of messages sent", "O_M is the past of the message", "O_M has the clock before its own",
 )  # fmt: skip
-THEIRS = chosen(
+BSS_CLOCK_FACTS = select_facts(
     bss.facts(BSS), "V counts messages sent", "V is the past", "T counts messages sent",
     "T is the past of the message, and the message", "T has the number of its message",
 )  # fmt: skip
@@ -148,21 +148,21 @@ def same_as_bss(steps: Steps) -> Iterable[Condition]:
     vector = If(a == sender(M), BSS.T(M, a) - 1, BSS.T(M, a))
     pairs = [("O_M", S.O(M, a), "T", vector), ("LOG", S.LOG(p, a), "V", BSS.V(p, a))]
     for left, ours, right, theirs in [*pairs, *((r, t, l, o) for l, o, r, t in pairs)]:
-        known = (*OURS, *THEIRS, S.pasts.sent(M), ours >= 1)
+        known = (*KS_CLOCK_FACTS, *BSS_CLOCK_FACTS, S.pasts.sent(M), ours >= 1)
         last = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == ours)
-        numbered = chosen(facts(S), "no number is left out")
+        numbered = select_facts(facts(S), "no number is left out")
         nth = (*known, *numbered, S.senders.nth(a, ours) == M1)
         yield Condition(f"KS-24: the last that {left} counts is a message", nth, last)
         yield Condition(f"KS-24: {left} is not more than {right}", (*known, last), ours <= theirs)
 
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, broadcast"
-ASSUMED = (RELIABLE, "every message goes to all others (KS-24a)")
-CLAIMS = (
-    Claim("C-KS-SC-BROADCAST", SOURCE, "broadcast: causal order with one clock value per sender, O(n)", (INDUCTION,),
-          safe_and_live, assumptions=ASSUMED, on_paper=("minimal", "fairness"), steps=LABELS,
+ASSUMPTIONS = (RELIABLE, "every message goes to all others (KS-24a)")
+THEOREMS = (
+    Theorem("C-KS-SC-BROADCAST", SOURCE, "broadcast: causal order with one clock value per sender, O(n)", (INDUCTION,),
+          safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
           formula="causal order; a copy whose predecessors are delivered passes RCV(1); O_M is one number a process"),
-    Claim("C-KS-SC-VECTORS", SOURCE, "the broadcast case is equivalent to vector timestamps",
-          (INDUCTION, BSS_INDUCTION), same_as_bss, assumptions=ASSUMED,
+    Theorem("C-KS-SC-VECTORS", SOURCE, "the broadcast case is equivalent to vector timestamps",
+          (INDUCTION, BSS_INDUCTION), same_as_bss, assumptions=ASSUMPTIONS,
           formula="in the same run, LOG is the vector V of BSS, and O_M its timestamp without the message itself"),
 )  # fmt: skip

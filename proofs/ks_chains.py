@@ -15,9 +15,9 @@ from z3 import And, Const, Consts, ForAll, Function, Implies, Not, Or
 
 from .enabled import undelivered
 from .ks_constraints import Protocol
-from .lemmas import InductionByLemmas
+from .lemmas import SmallInduction
 from .pasts import (
-    MESSAGES,
+    MESSAGE_AXIOMS,
     Bool,
     Message,
     Process,
@@ -50,14 +50,14 @@ def is_first(m: z3.ExprRef) -> z3.BoolRef:
     return And(m == first(sender(m)), takes_part(sender(m)))
 
 
-NAMED = (
+SENDER_AXIOMS = (
     ("x is not y", X != Y),
     ("first messages have their senders", ForAll([p], Implies(takes_part(p), sender(first(p)) == p))),
     ("link is a message of x", sender(link) == X),
     ("it is not its first", Implies(takes_part(X), link != first(X))),
 )  # fmt: skip
 """Axioms about the named processes and the senders of the messages."""
-ADDRESSED = (
+DESTINATION_AXIOMS = (
     ("no first message goes to its sender", ForAll([p], Implies(takes_part(p), Not(dest(first(p), p))))),
     ("those of others go to x", ForAll([p], Implies(And(takes_part(p), p != X), dest(first(p), X)))),
     ("link goes to y alone", ForAll([d], dest(link, d) == (d == Y))),
@@ -95,7 +95,7 @@ def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
     )
 
 
-def script(s: Protocol) -> list[tuple[str, z3.BoolRef]]:
+def script_facts(s: Protocol) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts that describe each process's knowledge in these runs."""
     sent, past, delivered, covered = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.pasts.covered
     return [
@@ -127,13 +127,13 @@ def script(s: Protocol) -> list[tuple[str, z3.BoolRef]]:
     ]  # fmt: skip
 
 
-INDUCTION = InductionByLemmas(
+INDUCTION = SmallInduction(
     "chains of three",
     S,
-    (*MESSAGES, *NAMED, *ADDRESSED),
+    (*MESSAGE_AXIOMS, *SENDER_AXIOMS, *DESTINATION_AXIOMS),
     lambda s: s.pasts.initially(),
-    with_pasts(script),
+    with_pasts(script_facts),
     actions,
     witness_size=4,
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses

@@ -15,13 +15,13 @@ import z3
 from z3 import And, BoolVal, ForAll, Function, Implies, Not
 
 from . import ks
-from .claims import Claim, Named
+from .claims import NamedFormulas, Theorem
 from .conditions import Condition
 from .enabled import undelivered
-from .ks_safety import KNOWN as KS_KNOWN
+from .ks_safety import HYPOTHESES as KS_KNOWN
 from .ks_safety import S as KS
-from .lemmas import InductionByLemmas, few
-from .pasts import MESSAGES, Bool, Message, Pasts, Process, d, dest, e, hb, m, required_before, some_pasts, x
+from .lemmas import SmallInduction, size_limit
+from .pasts import MESSAGE_AXIOMS, Bool, Message, Pasts, Process, d, dest, e, hb, m, required_before, some_pasts, x
 from .safety import M1, RELIABLE, M, i, j, predecessors_delivered
 from .steps import ALL_STEPS, Action, Steps
 
@@ -45,44 +45,44 @@ def ready(s: Protocol, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     return ForAll([m], Implies(carries(M, j, m), s.pasts.delivered(j, m, j)))
 
 
-def constrained(x: z3.ExprRef) -> z3.BoolRef:
+def carries_required(x: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: each copy of x carries all required facts about its own destination."""
     return ForAll([e, m], Implies(And(dest(x, e), required_before(x, m, e)), carries(x, e, m)))
 
 
 def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
     """Return the actions: any send that carries the required facts, and any delivery that is ready."""
-    told = steps("Propagation Constraints", constrained(M), BoolVal(True))
+    told = steps("Propagation Constraints", carries_required(M), BoolVal(True))
     waits = steps("Delivery Condition", ready(s, j, M), BoolVal(True))
     send = Action("a send", And(s.pasts.may_send(i, M), told), Protocol(s.pasts.after_send(i, M)))
     delivery = Action("a delivery", And(undelivered(s.pasts, j, M), waits), Protocol(s.pasts.after_delivery(j, M)))
     return send, delivery
 
 
-def come_first(s: Protocol, action: Action) -> Named:
+def delivery_lemmas(s: Protocol, action: Action) -> NamedFormulas:
     """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     return predecessors_delivered(s.pasts, j) if action.name == "a delivery" else ()
 
 
-INDUCTION = InductionByLemmas(
+INDUCTION = SmallInduction(
     "any protocol",
     S,
-    MESSAGES,
+    MESSAGE_AXIOMS,
     lambda s: s.pasts.initially(),
     lambda s: [
         *s.pasts.facts(),
-        ("copies carry what is required", ForAll([x], Implies(s.pasts.sent(x), constrained(x)))),
+        ("copies carry what is required", ForAll([x], Implies(s.pasts.sent(x), carries_required(x)))),
         ("causal order", s.pasts.causal_order()),
     ],
     actions,
-    come_first,
+    delivery_lemmas,
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def sufficient(steps: Steps) -> Iterable[Condition]:
+def theorem_1(steps: Steps) -> Iterable[Condition]:
     """Yield Theorem 1 (sufficiency): the invariant's causal order, as the paper defines it."""
-    hypotheses = (*KNOWN, S.pasts.delivered(d, M, d), hb(M1, M), dest(M1, d))
+    hypotheses = (*HYPOTHESES, S.pasts.delivered(d, M, d), hb(M1, M), dest(M1, d))
     yield Condition(
         "T1: M' is delivered at d, M goes to d and was sent before M'", hypotheses, S.pasts.delivered(d, M1, d)
     )
@@ -93,17 +93,17 @@ MISSING = And(S.pasts.required(j, M1, d), Not(S.pasts.delivered(d, M1, d)))
 OTHERS = ForAll([m], Implies(And(S.pasts.past(j, m), dest(m, d), m != M1), S.pasts.delivered(d, m, d)))
 """Process d has delivered all other messages to d that j knows of."""
 PAST = (
-    *(formula for _, formula in (*MESSAGES, *S.pasts.facts())),
+    *(formula for _, formula in (*MESSAGE_AXIOMS, *S.pasts.facts())),
     S.pasts.causal_order(),
     S.pasts.may_send(j, M),
 )
 """Hypotheses: the run has kept causal order so far, and j now sends M."""
-NOT_THIS = And(dest(M, d), ForAll([m], Implies(carries(M, d, m), And(hb(m, M), dest(m, d), m != M1))))
+OMITS_FACT = And(dest(M, d), ForAll([m], Implies(carries(M, d, m), And(hb(m, M), dest(m, d), m != M1))))
 """M goes to d, and its copy carries any true facts except the one about M1."""
 AFTER = Protocol(S.pasts.after_send(j, M))
 
 
-def necessary(steps: Steps) -> Iterable[Condition]:
+def theorem_2(steps: Steps) -> Iterable[Condition]:
     """Yield Theorem 2 (necessity): d delivers all that j knows of except M1, and then j's next message M."""
     before = (*PAST[:-1], MISSING)
     other = And(S.pasts.past(j, m), dest(m, d), m != M1)
@@ -117,7 +117,7 @@ def necessary(steps: Steps) -> Iterable[Condition]:
     due = ForAll([x], Implies(And(hb(x, M), dest(x, d)), S.pasts.delivered(d, x, d)))
     known = (*KS_KNOWN, ks.in_transit(KS, d, M), due)
     yield Condition("T2: KS delivers what is due", known, ks.ready(KS, d, M))
-    sent = (*PAST, MISSING, OTHERS, NOT_THIS)
+    sent = (*PAST, MISSING, OTHERS, OMITS_FACT)
     yield Condition("T2: without the fact, M passes the Delivery Condition", sent, ready(AFTER, d, M))
     wrong = AFTER.pasts.after_delivery(d, M)
     order = And(wrong.delivered(d, M, d), hb(M1, M), dest(M1, d), Not(wrong.delivered(d, M1, d)))
@@ -126,30 +126,30 @@ def necessary(steps: Steps) -> Iterable[Condition]:
     yield Condition("T2: so it is with the fact, if nobody waits", unheeded, order)
 
 
-def possible() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
+def necessity_witnesses() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     """Yield the non-vacuity checks: the fact can be missing from the copy, or carried and ignored."""
-    yield "T2: the fact can be missing", (*PAST, MISSING, OTHERS, NOT_THIS, d != j, *few())
-    yield "T2: it can be ignored", (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j, *few())
+    yield "T2: the fact can be missing", (*PAST, MISSING, OTHERS, OMITS_FACT, d != j, *size_limit())
+    yield "T2: it can be ignored", (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j, *size_limit())
 
 
-CLAIMS: tuple[Claim, ...] = (
-    Claim(
+THEOREMS: tuple[Theorem, ...] = (
+    Theorem(
         "C-KS-T1",
         "Kshemkalyani, Singhal 1998, Theorem 1",
         "propagation constraints + Delivery Condition imply CO",
         (INDUCTION,),
-        sufficient,
+        theorem_1,
         assumptions=(RELIABLE,),
         steps=LABELS,
         formula="it suffices that every copy carries what is required of its own destination",
     ),
-    Claim(
+    Theorem(
         "C-KS-T2",
         "Kshemkalyani, Singhal 1998, Theorem 2",
         "both are necessary: if a required fact is missing, or the Delivery Condition is ignored, CO is violated",
         (),
-        necessary,
-        possible,
+        theorem_2,
+        necessity_witnesses,
         assumptions=(RELIABLE, "no process sends to itself", "what copies carry is true"),
         on_paper=("minimal", "cut", "one path"),
         formula="of what a copy says about its own destination: without it, some continuation violates CO:"

@@ -13,13 +13,13 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Const, ForAll, Function, If, Implies, Not, Or
 
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
-from .counting import INDICES, Channels, Int, Number, index, some_channels
+from .counting import INDEX_AXIOMS, ChannelCounts, Int, Number, index, some_channels
 from .ks_differences_run import REFUTATION
 from .ks_safety import INDUCTION as KS_INDUCTION
 from .ks_safety import NO_SELF
-from .pasts import MESSAGES, Bool, Message, Process, Relation, d, dest, e, m, p, sender, x
+from .pasts import MESSAGE_AXIOMS, Bool, Message, Process, Relation, d, dest, e, m, p, sender, x
 from .safety import M, j, send_or_deliver
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
@@ -40,7 +40,7 @@ class Differences:
     of x to e carries the entry of m. removed(x, e, m): it says that this entry is removed."""
 
     sent: Relation
-    channels: Channels
+    channels: ChannelCounts
     told: Relation
     told_D: Relation
     last: Number
@@ -74,7 +74,7 @@ def initial(s: Differences) -> z3.BoolRef:
     return And(ForAll([m], Not(s.sent(m))), nothing, counts)
 
 
-def same(D: Fields, E: Fields) -> z3.BoolRef:
+def same_dests(D: Fields, E: Fields) -> z3.BoolRef:
     """Return the formula: two sets of destinations are equal."""
     return ForAll([sd_], D(sd_) == E(sd_))
 
@@ -83,7 +83,7 @@ def send(s: Differences, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS)
     """Return the action in which i sends M, with the changed and removed entries for each destination."""
 
     def new(e: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-        unchanged = same(lambda d: s.told_D(i, e, m, d), lambda d: OD(M, e, m, d))
+        unchanged = same_dests(lambda d: s.told_D(i, e, m, d), lambda d: OD(M, e, m, d))
         known = And(s.told(i, e, m), steps("changed", unchanged, BoolVal(True)))
         return And(O(M, e, m), Not(known), steps("new", BoolVal(True), BoolVal(False)))
 
@@ -132,7 +132,7 @@ def arrive(s: Differences, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEP
     return Action("arrival", And(s.sent(M), dest(M, j), fifo), after)
 
 
-def is_O(number: z3.ArithRef, entry: Fields, D: Fields, x: z3.ExprRef, e: z3.ExprRef) -> z3.BoolRef:
+def equals_O_M(number: z3.ArithRef, entry: Fields, D: Fields, x: z3.ExprRef, e: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: `entry` and `D` equal O_M of the copy of x to e, which has index `number` in its channel. If
     `number` is 0, there are no entries."""
     there = And(entry(m) == O(x, e, m), Implies(O(x, e, m), D(m, d) == OD(x, e, m, d)))
@@ -144,16 +144,16 @@ def facts(s: Differences) -> list[tuple[str, z3.BoolRef]]:
     told, heard = s.channels.nth(p, e, s.channels.count(p, e)), s.channels.nth(p, e, s.last(e, p))
     first, previous = index(x, e) == 1, s.channels.nth(sender(x), e, index(x, e) - 1)
     had, has = And(Not(first), O(previous, e, m)), O(x, e, m)
-    unchanged = And(had, same(lambda d: OD(previous, e, m, d), lambda d: OD(x, e, m, d)))
+    unchanged = And(had, same_dests(lambda d: OD(previous, e, m, d), lambda d: OD(x, e, m, d)))
     return [
         *s.channels.facts(s.sent),
         ("what has arrived was sent",
          ForAll([p, e], And(s.channels.count(p, e) >= 0, s.last(e, p) >= 0, s.last(e, p) <= s.channels.count(p, e)))),
         ("what is told is the O_M of the last copy",
-         ForAll([p, e], is_O(s.channels.count(p, e), lambda m: s.told(p, e, m),
+         ForAll([p, e], equals_O_M(s.channels.count(p, e), lambda m: s.told(p, e, m),
                              lambda m, d: s.told_D(p, e, m, d), told, e))),
         ("what is heard is the O_M of the last copy that has arrived",
-         ForAll([p, e], is_O(s.last(e, p), lambda m: s.heard(e, p, m),
+         ForAll([p, e], equals_O_M(s.last(e, p), lambda m: s.heard(e, p, m),
                              lambda m, d: s.heard_D(e, p, m, d), heard, e))),
         ("a copy carries what has changed",
          ForAll([x, e, m], Implies(And(s.sent(x), dest(x, e)), s.new(x, e, m) == And(has, Not(unchanged))))),
@@ -163,26 +163,28 @@ def facts(s: Differences) -> list[tuple[str, z3.BoolRef]]:
 
 
 S = some_state()
-INDUCTION = WitnessedInduction("differences", S, (*MESSAGES, *INDICES), initial, facts, send_or_deliver(send, arrive))
-KNOWN = INDUCTION.hypotheses
+INDUCTION = WitnessedInduction(
+    "differences", S, (*MESSAGE_AXIOMS, *INDEX_AXIOMS), initial, facts, send_or_deliver(send, arrive)
+)
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def complete(steps: Steps) -> Iterable[Condition]:
+def reconstruction_exact(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the receiver reconstructs exactly the copy's O_M."""
-    here = (*KNOWN, arrive(S, j, M, steps).guard)
+    here = (*HYPOTHESES, arrive(S, j, M, steps).guard)
     yield Condition("KS-8b: the entries are those of O_M", here, rebuilt(S, j, M, m) == O(M, j, m))
     there = (*here, O(M, j, m))
     yield Condition("KS-8b: so are their D-fields", there, rebuilt_D(S, j, M, m, d) == OD(M, j, m, d))
 
 
-CLAIMS = (
-    Claim("C-KS-V4", "Kshemkalyani, Singhal 1998, Section 3.5",
+THEOREMS = (
+    Theorem("C-KS-V4", "Kshemkalyani, Singhal 1998, Section 3.5",
           "non-duplicate transmission is compatible with the algorithm under FIFO",
-          (INDUCTION, KS_INDUCTION), complete, steps=LABELS,
+          (INDUCTION, KS_INDUCTION), reconstruction_exact, steps=LABELS,
           assumptions=("no copy is lost or duplicated; channels are FIFO", NO_SELF),
           formula="what has not changed since the last copy to the same process is left out, what is gone is said "
           "(KS-8b): the receiver has O_M; LOG is that of KS, nothing of it is left out"),
-    Claim("KS-8a", "Kshemkalyani, Singhal 1998, Section 3.5, in one reading",
+    Theorem("KS-8a", "Kshemkalyani, Singhal 1998, Section 3.5, in one reading",
           "entries that were sent to the same process before may be left out, and nothing said of those that are gone",
           refutation=REFUTATION, repaired="with what is gone said as well: C-KS-V4"),
 )  # fmt: skip

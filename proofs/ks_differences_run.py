@@ -14,14 +14,14 @@ from z3 import And, ForAll, Not
 
 from . import ks
 from .claims import Refutation
-from .concrete_runs import Step, World, world_of
+from .concrete_runs import Interpretation, Step, interpretation_of
 from .conditions import Condition
 from .ks_readings import rcv, run_of, snd
 from .pasts import d
 from .steps import Action
 
 
-def next_to(world: World, j: int, M: str, e: int, last: str) -> Step[ks.KS]:
+def send_differences(world: Interpretation, j: int, M: str, e: int, last: str) -> Step[ks.KS]:
     """Return the step in which j sends M, omitting for e the entries that its message `last` carried."""
     this, before, to = world.message(M), world.message(last), world.process(e)
 
@@ -40,17 +40,17 @@ def next_to(world: World, j: int, M: str, e: int, last: str) -> Step[ks.KS]:
     return step
 
 
-def left_out() -> Sequence[Condition]:
+def refute_omission() -> Sequence[Condition]:
     """Refute causal order. Process 2 sends a to 1, then b and c to 3. Only b says that a must reach 1, so after c,
     process 3 drops that fact, and its message f to 1 overtakes a."""
-    w = world_of(a=(2, {1}), b=(2, {3}), c=(2, {3}), f=(3, {1}))
-    steps = [snd(w, 2, "a"), snd(w, 2, "b"), next_to(w, 2, "c", 3, "b"), rcv(w, 3, "b"), rcv(w, 3, "c")]
+    w = interpretation_of(a=(2, {1}), b=(2, {3}), c=(2, {3}), f=(3, {1}))
+    steps = [snd(w, 2, "a"), snd(w, 2, "b"), send_differences(w, 2, "c", 3, "b"), rcv(w, 3, "b"), rcv(w, 3, "c")]
     run = run_of(w, [*steps, snd(w, 3, "f"), rcv(w, 1, "f")])
     return [run.condition("KS-8a: causal order", run.state.pasts.causal_order())]
 
 
-CHECK = (
+CHECK_ARGS = (
     "ks-differences", "--reading", "KS-8a", "--channel", "fifo", "--processes", "3", "--sends", "4",
     "--dests", "unicast", "--property", "CausalOrder",
 )  # fmt: skip
-REFUTATION = Refutation(left_out, CHECK, 7)
+REFUTATION = Refutation(refute_omission, CHECK_ARGS, 7)

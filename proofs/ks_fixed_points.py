@@ -12,19 +12,19 @@ import z3
 from z3 import And, ForAll, Implies, Not
 
 from . import ks
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
 from .ks_paths import INVARIANT, carried, stored, y
-from .ks_safety import INDUCTION, KNOWN, S, claim, come_first
-from .lemmas import InductionByLemmas
-from .pasts import MESSAGES, d, delivered_before, dest, hb, m, p, required_before, x
+from .ks_safety import HYPOTHESES, INDUCTION, S, delivery_lemmas, make_theorem
+from .lemmas import SmallInduction
+from .pasts import MESSAGE_AXIOMS, d, delivered_before, dest, hb, m, p, required_before, x
 from .safety import M, j
 from .steps import Steps
 
-OWN = InductionByLemmas(
+OWN_DELIVERIES = SmallInduction(
     "KS, own deliveries",
     S,
-    (*MESSAGES, *INVARIANT),
+    (*MESSAGE_AXIOMS, *INVARIANT),
     ks.initial,
     lambda s: [
         (
@@ -33,18 +33,18 @@ OWN = InductionByLemmas(
         )
     ],
     INDUCTION.actions,
-    come_first,
+    delivery_lemmas,
 )
 
 
-def fixed(steps: Steps) -> Iterable[Condition]:
+def corollary_1(steps: Steps) -> Iterable[Condition]:
     """Yield Corollary 1: the fact is in LOG before an FP2, and that send carries it to d."""
     snd, _ = INDUCTION.actions(S, steps)
     fp2 = And(
         S.pasts.past(j, m), dest(m, d), dest(M, d), Not(S.pasts.covered(j, m, d)), Not(S.pasts.delivered(j, m, d))
     )
-    yield Condition("C1: the fact is in LOG before an FP2", (*KNOWN, snd.guard, fp2), stored(S, j, m, d))
-    yield Condition("C1: an FP2 carries it to d", (*KNOWN, snd.guard, fp2), carried(snd.after, M, d, m, d))
+    yield Condition("C1: the fact is in LOG before an FP2", (*HYPOTHESES, snd.guard, fp2), stored(S, j, m, d))
+    yield Condition("C1: an FP2 carries it to d", (*HYPOTHESES, snd.guard, fp2), carried(snd.after, M, d, m, d))
 
 
 def is_fp2(x: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
@@ -52,25 +52,25 @@ def is_fp2(x: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
     return And(S.pasts.sent(x), required_before(x, m, d), dest(x, d))
 
 
-def fixed_points(steps: Steps) -> Iterable[Condition]:
+def fixed_points_concurrent(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that fixed points are concurrent, and no send to d lies between m and FP1."""
-    two = (*KNOWN, is_fp2(x, m, d), is_fp2(y, m, d))
+    two = (*HYPOTHESES, is_fp2(x, m, d), is_fp2(y, m, d))
     yield Condition("FP: two FP2 are concurrent", two, Not(hb(x, y)))
-    yield Condition("FP: no FP1 is before an FP2", (*KNOWN, is_fp2(x, m, d)), Not(delivered_before(x, m, d)))
+    yield Condition("FP: no FP1 is before an FP2", (*HYPOTHESES, is_fp2(x, m, d)), Not(delivered_before(x, m, d)))
     _, rcv = INDUCTION.actions(S, steps)
-    own = tuple(formula for _, formula in OWN.invariant(S))
-    known = (*KNOWN, *own, rcv.guard, dest(x, j), hb(M, x))
+    own = tuple(formula for _, formula in OWN_DELIVERIES.invariant(S))
+    known = (*HYPOTHESES, *own, rcv.guard, dest(x, j), hb(M, x))
     yield Condition("FP: no later send to d is before FP1", (*known, rcv.after.pasts.past(j, x)), z3.BoolVal(False))
 
 
-CLAIMS: tuple[Claim, ...] = (
-    claim(
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
         "C-KS-FP",
         "Section 3.2",
         "distinct fixed points of one fact are concurrent; at an FP2 the delivery is not in "
         "the past; no send to d lies strictly between (i,a) and an FP1",
-        fixed_points,
-        rests_on=(INDUCTION, OWN),
+        fixed_points_concurrent,
+        rests_on=(INDUCTION, OWN_DELIVERIES),
     ),
-    claim("C-KS-C1", "Corollary 1", "the fact reaches its fixed points", fixed),
+    make_theorem("C-KS-C1", "Corollary 1", "the fact reaches its fixed points", corollary_1),
 )

@@ -14,12 +14,12 @@ import z3
 from z3 import And, BoolVal, ForAll, Implies, Not, Or
 
 from . import ks
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
 from .enabled import is_due, undelivered
-from .ks_safety import claim
-from .lemmas import InductionByLemmas
-from .pasts import MESSAGES, d, delivered_before, dest, e, hb, latest_before, m, p, required_before, x
+from .ks_safety import make_theorem
+from .lemmas import SmallInduction
+from .pasts import MESSAGE_AXIOMS, d, delivered_before, dest, e, hb, latest_before, m, p, required_before, x
 from .safety import M, j, predecessors_delivered, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 
@@ -37,7 +37,7 @@ def snd(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
     return replace(action, after=sent)
 
 
-def reduced(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> ks.KS:
+def reduce_packet(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> ks.KS:
     """Return the state in which the copy of M to j is reduced as SND(2) would have done."""
 
     def OD(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
@@ -57,7 +57,7 @@ def reduced(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> ks.KS:
 def rcv(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action RCV: RCV(1) tests the packet as it arrived, and RCV(2) to RCV(5) use the reduced one. The state
     keeps the original packet, which no later step reads."""
-    after = replace(ks.rcv(reduced(s, j, M, steps), j, M, steps).after, O=s.O, OD=s.OD)
+    after = replace(ks.rcv(reduce_packet(s, j, M, steps), j, M, steps).after, O=s.O, OD=s.OD)
     return Action("RCV", And(ks.in_transit(s, j, M), steps("RCV(1)", ks.ready(s, j, M), BoolVal(True))), after)
 
 
@@ -70,7 +70,7 @@ def facts(s: ks.KS) -> list[tuple[str, z3.BoolRef]]:
     return [(name, exact if name == "O_M is exact" else formula) for name, formula in ks.facts(s)]
 
 
-def come_first(s: ks.KS, action: Action) -> Sequence[tuple[str, z3.BoolRef]]:
+def delivery_lemmas(s: ks.KS, action: Action) -> Sequence[tuple[str, z3.BoolRef]]:
     """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     if action.name != "RCV":
         return ()
@@ -84,24 +84,24 @@ def come_first(s: ks.KS, action: Action) -> Sequence[tuple[str, z3.BoolRef]]:
     )
 
 
-INDUCTION = InductionByLemmas(
+INDUCTION = SmallInduction(
     "KS on hardware multicast",
     S,
-    MESSAGES,
+    MESSAGE_AXIOMS,
     ks.initial,
     with_pasts(facts),
     lambda s, steps: (snd(s, j, M, steps), rcv(s, j, M, steps)),
-    come_first,
+    delivery_lemmas,
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
 def same_behaviour(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that LOG and the receivable copies are as in plain KS, and that a packet carries extra facts
     only about its own destinations."""
     stored = And(S.entry(p, m), S.D(p, m, d))
-    yield Condition("V1: LOG", KNOWN, ForAll([p, m, d], stored == S.pasts.required(p, m, d)))
-    sent = (*KNOWN, S.pasts.sent(x), dest(x, j))
+    yield Condition("V1: LOG", HYPOTHESES, ForAll([p, m, d], stored == S.pasts.required(p, m, d)))
+    sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, j))
     carried = And(S.O(x, j, m), S.OD(x, j, m, d))
     without = And(required_before(x, m, d), Or(d == j, Not(dest(x, d))))
     yield Condition("V1: what is more is about Dests", (*sent, carried, Not(without)), And(dest(x, d), d != j))
@@ -109,14 +109,14 @@ def same_behaviour(steps: Steps) -> Iterable[Condition]:
     send, delivery = INDUCTION.actions(S, steps)
     yield Condition("V1: no send waits", (S.pasts.may_send(j, M), Not(dest(M, j))), send.guard)
     yield Condition("V1: a copy is delivered once", (delivery.guard,), undelivered(S.pasts, j, M))
-    yield Condition("V1: what is due is ready", (*KNOWN, is_due(S.pasts, j, M)), delivery.guard)
-    before_it = (*KNOWN, delivery.guard, hb(m, M), dest(m, j))
-    first = tuple(formula for _, formula in come_first(S, delivery))
+    yield Condition("V1: what is due is ready", (*HYPOTHESES, is_due(S.pasts, j, M)), delivery.guard)
+    before_it = (*HYPOTHESES, delivery.guard, hb(m, M), dest(m, j))
+    first = tuple(formula for _, formula in delivery_lemmas(S, delivery))
     yield Condition("V1: what is ready is due", (*before_it, first[-1]), S.pasts.delivered(j, m, j))
 
 
-CLAIMS: tuple[Claim, ...] = (
-    claim(
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
         "C-KS-V1",
         "Section 4.5",
         "hardware multicast: same behaviour, larger control part only on the multicast itself, no further growth",

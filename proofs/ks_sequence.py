@@ -13,14 +13,29 @@ import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
 from . import ks, ks_safety
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
-from .counting import INDICES, Channels, Int, Number, a, index, some_channels
+from .counting import INDEX_AXIOMS, ChannelCounts, Int, Number, a, index, some_channels
+from .ks_safety import HYPOTHESES as KS_KNOWN
 from .ks_safety import INDUCTION as KS_INDUCTION
-from .ks_safety import KNOWN as KS_KNOWN
 from .ks_safety import NO_SELF
 from .ks_safety import S as KS
-from .pasts import MESSAGES, Bool, Message, Pasts, Process, Relation, before, d, dest, hb, m, n, sender, some_pasts
+from .pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    Relation,
+    before,
+    d,
+    dest,
+    hb,
+    m,
+    n,
+    sender,
+    some_pasts,
+)
 from .safety import M1, RELIABLE, M, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
@@ -33,7 +48,7 @@ class Numbered:
     """The state. last(d, a): the last in-sequence number from a at d. arrived(d, m): m has arrived at d."""
 
     pasts: Pasts
-    channels: Channels
+    channels: ChannelCounts
     last: Number
     arrived: Relation
 
@@ -96,32 +111,32 @@ S = some_state()
 INDUCTION = WitnessedInduction(
     "sequence numbers",
     S,
-    (*MESSAGES, *INDICES),
+    (*MESSAGE_AXIOMS, *INDEX_AXIOMS),
     initial,
     with_pasts(facts),
     lambda s, steps: (send(s, i, M, steps), arrive(s, j, M, steps), receive(s, j, M, steps)),
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def in_sequence(steps: Steps) -> Iterable[Condition]:
+def channels_are_fifo(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that channels are FIFO and that the next copy of a channel can always arrive."""
-    fifo = (*KNOWN, S.arrived(j, n), before(m, n), dest(m, j))
+    fifo = (*HYPOTHESES, S.arrived(j, n), before(m, n), dest(m, j))
     yield Condition("KS-31b: copies arrive in the order of their channel", fifo, S.arrived(j, m))
     earlier = ForAll([m], Implies(And(before(m, M), dest(m, j)), S.arrived(j, m)))
     last = S.channels.nth(sender(M), j, index(M, j) - 1) == M1
-    next = (*KNOWN, S.pasts.sent(M), dest(M, j), Not(S.arrived(j, M)), earlier, last)
+    next = (*HYPOTHESES, S.pasts.sent(M), dest(M, j), Not(S.arrived(j, M)), earlier, last)
     one = Implies(index(M, j) > 1, And(S.pasts.sent(M1), dest(M1, j), sender(M1) == sender(M),
                                        index(M1, j) == index(M, j) - 1))  # fmt: skip
     yield Condition("KS-31b: the number before is that of a message", next, one)
     yield Condition("KS-31b: the next copy of a channel can arrive", (*next, one), arrive(S, j, M).guard)
 
 
-def not_needed(steps: Steps) -> Iterable[Condition]:
+def numbers_not_needed(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a copy which passes RCV(1) is already the next of its channel."""
     passes = ks.rcv(KS, j, M, steps)
     known = (*KS_KNOWN, passes.guard)
-    for name, formula in ks_safety.come_first(KS, passes):
+    for name, formula in ks_safety.delivery_lemmas(KS, passes):
         yield Condition(f"KS-31c: {name}", known, formula)
         known = (*known, formula)
     earlier = (*known, before(m, M), dest(m, j))
@@ -130,13 +145,13 @@ def not_needed(steps: Steps) -> Iterable[Condition]:
 
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, non-FIFO channels"
-CLAIMS = (
-    Claim("C-KS-SC-SEQUENCE", SOURCE, "sequence numbers and a vector of the last in sequence make channels FIFO",
-          (INDUCTION,), in_sequence, assumptions=(RELIABLE,), on_paper=("fairness",), steps=LABELS,
+THEOREMS = (
+    Theorem("C-KS-SC-SEQUENCE", SOURCE, "sequence numbers and a vector of the last in sequence make channels FIFO",
+          (INDUCTION,), channels_are_fifo, assumptions=(RELIABLE,), on_paper=("fairness",), steps=LABELS,
           formula="copies arrive in the order of their channel, and the next one always can (KS-31b), whatever the "
           "algorithm that delivers them"),
-    Claim("C-KS-SC-NONFIFO", SOURCE, "KS guarantees CO where channels are not FIFO, with sequence numbers",
-          (KS_INDUCTION,), not_needed, assumptions=(RELIABLE, NO_SELF), steps=("RCV(1)",),
+    Theorem("C-KS-SC-NONFIFO", SOURCE, "KS guarantees CO where channels are not FIFO, with sequence numbers",
+          (KS_INDUCTION,), numbers_not_needed, assumptions=(RELIABLE, NO_SELF), steps=("RCV(1)",),
           formula="KS keeps causal order without them, and RCV(1) implies the test of the number: what passes RCV(1) "
           "is the next of its channel (KS-31c)"),
 )  # fmt: skip

@@ -14,13 +14,30 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
-from .bss import to_all
-from .claims import Claim
+from .bss import is_broadcast
+from .claims import Theorem
 from .conditions import Condition
 from .counting import Int, Number, a, larger
 from .enabled import undelivered
-from .mutual_exclusion import TIMES, Token, some_token, take_token, time
-from .pasts import MESSAGES, Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, q, sender, some_pasts, x
+from .mutual_exclusion import TIME_AXIOMS, Token, some_token, take_token, time
+from .pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    Relation,
+    d,
+    dest,
+    hb,
+    m,
+    n,
+    p,
+    q,
+    sender,
+    some_pasts,
+    x,
+)
 from .safety import RELIABLE, M, delivered_in_order, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
@@ -74,8 +91,8 @@ def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
         own=lambda p, m: Or(s.own(p, m), And(p == i, m == M)),
         names=lambda x, m: If(x == M, steps("s2", s.last(i, m), BoolVal(False)), s.names(x, m)),
     )
-    alone = steps("s1", s.token.takes(i, M), time(M) == s.token.turn(i) + 1)
-    return Action("send", And(s.pasts.may_send(i, M), to_all(M), alone), after)
+    alone = steps("s1", s.token.allows_send(i, M), time(M) == s.token.turn(i) + 1)
+    return Action("send", And(s.pasts.may_send(i, M), is_broadcast(M), alone), after)
 
 
 def ready(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -83,7 +100,7 @@ def ready(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     return ForAll([m], Implies(s.names(M, m), time(m) <= s.SR(j, sender(m))))
 
 
-def counted(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> Number:
+def updated_SR(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> Number:
     """Return SR after M counts as delivered at j."""
     latest = lambda p, a: If(And(p == j, a == sender(M)), larger(s.SR(p, a), time(M)), s.SR(p, a))  # noqa: E731
     return steps("d2", latest, s.SR)
@@ -91,21 +108,21 @@ def counted(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> Number
 
 def receive(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which j receives and delivers M."""
-    after = replace(s, pasts=s.pasts.after_delivery(j, M), SR=counted(s, j, M, steps))
+    after = replace(s, pasts=s.pasts.after_delivery(j, M), SR=updated_SR(s, j, M, steps))
     return Action("delivery", And(undelivered(s.pasts, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
 
 
 def take_own(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which the sender's own copy of M comes to count as delivered."""
-    after = replace(s, SR=counted(s, i, M, steps), own=lambda p, m: And(s.own(p, m), Not(And(p == i, m == M))))
+    after = replace(s, SR=updated_SR(s, i, M, steps), own=lambda p, m: And(s.own(p, m), Not(And(p == i, m == M))))
     return Action("own copy", And(s.own(i, M), steps("d1", ready(s, i, M), BoolVal(True))), after)
 
 
-def pass_on(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def pass_token(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action m1: the holder sends the token to j, with its record of the last broadcast."""
     after = replace(
         s,
-        token=s.token.passed(i, j),
+        token=s.token.after_pass(i, j),
         last=lambda p, m: If(p == j, steps("m1", s.last(i, m), BoolVal(False)), s.last(p, m)),
     )
     return Action("passing the token", And(s.token.holds(i), i != j), after)
@@ -137,7 +154,7 @@ def facts(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
 S = some_state()
 
 
-def named_counts(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
+def delivery_lemmas(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Return the lemmas that a copy passes d1 only after all earlier broadcasts count as delivered."""
     if action.name not in ("delivery", "own copy"):
         return []
@@ -155,37 +172,37 @@ def named_counts(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
 INDUCTION = WitnessedInduction(
     "serialised broadcast",
     S,
-    (*MESSAGES, *TIMES),
+    (*MESSAGE_AXIOMS, *TIME_AXIOMS),
     initial,
     with_pasts(facts),
     lambda s, steps: (
         send(s, i, M, steps),
         receive(s, j, M, steps),
         take_own(s, i, M, steps),
-        pass_on(s, i, j, steps),
+        pass_token(s, i, j, steps),
         take_token(s, j, steps),
     ),
-    named_counts,
+    delivery_lemmas,
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, that the next broadcast is ready, and that a copy names only one."""
     yield delivered_in_order("serialised broadcast: M is delivered before M'", INDUCTION)
     earlier = ForAll([m], Implies(And(S.pasts.sent(m), time(m) < time(M)), S.counts(j, m)))
-    next = (*KNOWN, S.pasts.sent(M), earlier)
+    next = (*HYPOTHESES, S.pasts.sent(M), earlier)
     yield Condition("serialised broadcast: the next broadcast is ready", next, ready(S, j, M))
     yield Condition("serialised broadcast: the next one is in transit, waits as an own copy or counts", next,
                     Or(undelivered(S.pasts, j, M), S.own(j, M), S.counts(j, M)))  # fmt: skip
-    two = (*KNOWN, S.pasts.sent(x), S.names(x, m), S.names(x, n))
+    two = (*HYPOTHESES, S.pasts.sent(x), S.names(x, m), S.names(x, n))
     yield Condition("serialised broadcast: a copy names one broadcast", two, m == n)
 
 
-CLAIMS = (
-    Claim("C-KS-SC-SERIAL-BROADCAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised broadcast",
+THEOREMS = (
+    Theorem("C-KS-SC-SERIAL-BROADCAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised broadcast",
           "serialised broadcast: one pair (sender, timestamp), of the most recent broadcast in the system, suffices",
-          (INDUCTION,), safe_and_live,
+          (INDUCTION,), safety_and_liveness,
           assumptions=(
               RELIABLE,
               "every message goes to all others; sends under mutual exclusion, which numbers them and hands the pair "

@@ -13,13 +13,13 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
-from .claims import Claim, Refutation
-from .concrete_runs import started, world_of
+from .claims import Refutation, Theorem
+from .concrete_runs import interpretation_of, start_run
 from .conditions import Condition
-from .counting import NUMBERS, Int, Number, Senders, a, larger, number, some_senders
+from .counting import NUMBER_AXIOMS, Int, Number, SenderCounts, a, larger, number, some_senders
 from .enabled import undelivered
-from .mutual_exclusion import TIMES, Token, some_token, take_token, time
-from .pasts import MESSAGES, Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, sender, some_pasts, x
+from .mutual_exclusion import TIME_AXIOMS, Token, some_token, take_token, time
+from .pasts import MESSAGE_AXIOMS, Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, sender, some_pasts, x
 from .safety import RELIABLE, M, delivered_in_order, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
@@ -37,7 +37,7 @@ class Serialised:
     any."""
 
     pasts: Pasts
-    senders: Senders
+    senders: SenderCounts
     token: Token
     last: Relation
     SR: Number
@@ -79,7 +79,7 @@ def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
         names=lambda x, d, m: If(x == M, steps("s2", s.last(i, d, m), BoolVal(False)), s.names(x, d, m)),
         latest_to=lambda d: If(dest(M, d), M, s.latest_to(d)),
     )
-    alone = steps("s1", s.token.takes(i, M), time(M) == s.token.turn(i) + 1)
+    alone = steps("s1", s.token.allows_send(i, M), time(M) == s.token.turn(i) + 1)
     remembered = ForAll([d], latest_to_before(M, d) == s.latest_to(d))
     guard = And(s.pasts.may_send(i, M), s.senders.takes(i, M), Not(dest(M, i)), alone, remembered)
     return Action("send", guard, after)
@@ -97,10 +97,10 @@ def receive(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEP
     return Action("delivery", And(undelivered(s.pasts, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
 
 
-def pass_on(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def pass_token(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action m1: the holder sends the token and the vector to j."""
     last = lambda d, m: steps("m1", s.last(i, d, m), BoolVal(False))  # noqa: E731
-    after = replace(s, token=s.token.passed(i, j), last=lambda p, d, m: If(p == j, last(d, m), s.last(p, d, m)))
+    after = replace(s, token=s.token.after_pass(i, j), last=lambda p, d, m: If(p == j, last(d, m), s.last(p, d, m)))
     return Action("passing the token", And(s.token.holds(i), i != j), after)
 
 
@@ -137,7 +137,7 @@ def facts(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
 S = some_state()
 
 
-def named_delivered(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
+def delivery_lemmas(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Return the lemmas that a copy passes d1 only after all earlier messages to j are delivered."""
     if action.name != "delivery":
         return []
@@ -152,35 +152,35 @@ def named_delivered(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef
 INDUCTION = WitnessedInduction(
     "serialised multicast",
     S,
-    (*MESSAGES, *NUMBERS, *TIMES),
+    (*MESSAGE_AXIOMS, *NUMBER_AXIOMS, *TIME_AXIOMS),
     initial,
     with_pasts(facts),
     lambda s, steps: (
         send(s, i, M, steps),
         receive(s, j, M, steps),
-        pass_on(s, i, j, steps),
+        pass_token(s, i, j, steps),
         take_token(s, j, steps),
     ),
-    named_delivered,
+    delivery_lemmas,
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, that the next message is ready, and that a copy names at most n."""
     delivered = S.pasts.delivered
     yield delivered_in_order("serialised multicast: M is delivered before M'", INDUCTION)
     earlier = ForAll([m], Implies(And(S.pasts.sent(m), dest(m, j), time(m) < time(M)), delivered(j, m, j)))
-    next = (*KNOWN, undelivered(S.pasts, j, M), earlier)
+    next = (*HYPOTHESES, undelivered(S.pasts, j, M), earlier)
     yield Condition("serialised multicast: the next message to a process is ready", next, ready(S, j, M))
-    two = (*KNOWN, S.pasts.sent(x), S.names(x, d, m), S.names(x, d, n))
+    two = (*HYPOTHESES, S.pasts.sent(x), S.names(x, d, m), S.names(x, d, n))
     yield Condition("serialised multicast: a copy names one message for each process", two, m == n)
 
 
-def own_vectors() -> list[Condition]:
+def refute_own_vectors() -> list[Condition]:
     """Refute KS-26a, where each process keeps its own vector. Process 1 sends a to 3 and b to 2, and passes the token.
     Process 2 delivers b, knows of no message to 3, and sends c, which overtakes a."""
-    w = world_of(a=(1, {3}), b=(1, {2}), c=(2, {3}))
+    w = interpretation_of(a=(1, {3}), b=(1, {2}), c=(2, {3}))
     one, two, three = (w.process(number) for number in (1, 2, 3))
     a, b, c = (w.message(name) for name in w.sends)
     alone = Steps(frozenset({"m1"}))
@@ -190,18 +190,28 @@ def own_vectors() -> list[Condition]:
         known = lambda p, d, m: If(And(p == two, dest(b, d)), m == b, s.last(p, d, m))  # noqa: E731
         return replace(action, after=replace(action.after, last=known))
 
-    run = started(w, S, initial, INDUCTION.given).through([
-        lambda s: send(s, one, a), lambda s: send(s, one, b), lambda s: pass_on(s, one, two, alone),
+    run = start_run(w, S, initial, INDUCTION.given).extend([
+        lambda s: send(s, one, a), lambda s: send(s, one, b), lambda s: pass_token(s, one, two, alone),
         lambda s: take_token(s, two), deliver, lambda s: send(s, two, c), lambda s: receive(s, three, c),
     ])  # fmt: skip
     return [run.condition("KS-26a: causal order", run.state.pasts.causal_order())]
 
 
-OWN = ("serialised-multicast", "--reading", "KS-26a", "--processes", "3", "--sends", "3", "--property", "CausalOrder")
-CLAIMS = (
-    Claim("C-KS-SC-SERIAL-MULTICAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised multicast",
+OWN_VECTORS_ARGS = (
+    "serialised-multicast",
+    "--reading",
+    "KS-26a",
+    "--processes",
+    "3",
+    "--sends",
+    "3",
+    "--property",
+    "CausalOrder",
+)
+THEOREMS = (
+    Theorem("C-KS-SC-SERIAL-MULTICAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised multicast",
           "serialised multicast: n pairs, of the latest message to each destination, suffice", (INDUCTION,),
-          safe_and_live,
+          safety_and_liveness,
           assumptions=(
               RELIABLE,
               "sends under mutual exclusion, which hands the vector over (KS-26b)",
@@ -210,8 +220,8 @@ CLAIMS = (
           on_paper=("minimal", "fairness"), steps=LABELS,
           formula="causal order, even the order of the sends; a copy of which all earlier messages to its destination "
           "are delivered passes d1; it names one message at most for each process"),
-    Claim("C-KS-SC-KS-26a", "models/README.md",
+    Theorem("C-KS-SC-KS-26a", "models/README.md",
           "serialised multicast with the sender's own vector keeps causal order",
           assumptions=("no copy is lost or duplicated", "sends under mutual exclusion"),
-          refutation=Refutation(own_vectors, OWN, 7)),
+          refutation=Refutation(refute_own_vectors, OWN_VECTORS_ARGS, 7)),
 )  # fmt: skip

@@ -176,12 +176,12 @@ def receive(s: Chains, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, r
     return Action("receive", And(in_transit(s, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
 
 
-def ordered(s: Chains) -> z3.BoolRef:
+def respects_chains(s: Chains) -> z3.BoolRef:
     """Return the formula: deliveries respect chains of one and two messages."""
     return ForAll([p, m, x], Implies(And(s.got(p, x), known_before(x, m), dest(m, p)), s.got(p, m)))
 
 
-def chains(s: Chains) -> list[tuple[str, z3.BoolRef]]:
+def knowledge_facts(s: Chains) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts that define knowledge over at most one hop."""
     by_hop = Exists([g], And(s.got(p, g), up_to(m, g)))
     hop_before = Exists([g], And(had(x, g), up_to(m, g)))
@@ -201,7 +201,7 @@ def chains(s: Chains) -> list[tuple[str, z3.BoolRef]]:
     ]  # fmt: skip
 
 
-def lists(s: Chains, exact: bool = True) -> list[tuple[str, z3.BoolRef]]:
+def list_facts(s: Chains, exact: bool = True) -> list[tuple[str, z3.BoolRef]]:
     """Return the conjuncts that matrices and lists hold the latest known messages; if `exact`, only those."""
     latest, SR, row, column = s.latest(p, sender(m), d), s.SR(p, sender(m)), s.row(x, d), s.column(x, e, sender(m))
     named, carried = s.latest(p, a, d), s.column(x, e, a)
@@ -232,4 +232,4 @@ def lists(s: Chains, exact: bool = True) -> list[tuple[str, z3.BoolRef]]:
 
 def invariant(s: Chains, exact: bool = True) -> list[tuple[str, z3.BoolRef]]:
     """Return the inductive invariant: knowledge, the stored and carried lists, and the delivery order."""
-    return [*chains(s), *lists(s, exact), ("deliveries respect chains of two", ordered(s))]
+    return [*knowledge_facts(s), *list_facts(s, exact), ("deliveries respect chains of two", respects_chains(s))]

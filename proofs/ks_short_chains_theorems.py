@@ -12,21 +12,21 @@ import z3
 from z3 import And, ForAll, Implies
 
 from . import ks_short_chains as short
-from .claims import Claim, Refutation
-from .concrete_runs import Run, World, started, world_of
+from .claims import Refutation, Theorem
+from .concrete_runs import Interpretation, Run, interpretation_of, start_run
 from .conditions import Condition
 from .ks_short_chains import Chains, Reading, had, known_before, up_to
-from .lemmas import InductionByLemmas
-from .pasts import MESSAGES, Message, before, dest, m
+from .lemmas import SmallInduction
+from .pasts import MESSAGE_AXIOMS, Message, before, dest, m
 from .safety import M1, RELIABLE, M, i, j
 from .steps import ALL_STEPS, Action, Steps
 
 S = short.some_state()
 link = z3.Const("link", Message)
-BOTH = Reading(records_column=True)
+WITH_COLUMNS = Reading(records_column=True)
 
 
-def come_first(s: Chains, action: Action) -> list[tuple[str, z3.BoolRef]]:
+def delivery_lemmas(s: Chains, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     if action.name != "receive":
         return []
@@ -34,24 +34,24 @@ def come_first(s: Chains, action: Action) -> list[tuple[str, z3.BoolRef]]:
     return [("what must come first is delivered", ForAll([m], Implies(due, s.got(j, m))))]
 
 
-def induction(name: str, reading: Reading) -> InductionByLemmas[Chains]:
+def make_induction(name: str, reading: Reading) -> SmallInduction[Chains]:
     """Return the induction for a reading. If columns are recorded, knowledge may exceed one hop."""
-    return InductionByLemmas(
+    return SmallInduction(
         name,
         S,
-        MESSAGES,
+        MESSAGE_AXIOMS,
         short.initial,
         lambda s: short.invariant(s, exact=not reading.records_column),
         lambda s, steps: (short.send(s, i, M, steps, reading), short.receive(s, j, M, steps, reading)),
-        come_first,
+        delivery_lemmas,
     )
 
 
-INDUCTION = induction("chains of two", short.DEFAULT)
-COLUMNS = induction("chains of two, columns recorded", BOTH)
+INDUCTION = make_induction("chains of two", short.DEFAULT)
+COLUMNS = make_induction("chains of two, columns recorded", WITH_COLUMNS)
 
 
-def order(known: InductionByLemmas[Chains], name: str) -> Callable[[Steps], Iterable[Condition]]:
+def order_conditions(known: SmallInduction[Chains], name: str) -> Callable[[Steps], Iterable[Condition]]:
     """Return the conditions that M1 is delivered before M if the sender of M had sent M1, or had delivered M1 or a
     later message of M1's sender."""
 
@@ -63,17 +63,17 @@ def order(known: InductionByLemmas[Chains], name: str) -> Callable[[Steps], Iter
     return conditions
 
 
-def exact(steps: Steps) -> Iterable[Condition]:
+def lemma_8(steps: Steps) -> Iterable[Condition]:
     """Yield Lemma 8: deliveries respect short chains, and a copy waits for nothing else."""
-    yield from order(INDUCTION, "L8")(steps)
+    yield from order_conditions(INDUCTION, "L8")(steps)
     due = ForAll([m], Implies(And(known_before(M, m), dest(m, j)), S.got(j, m)))
     yield Condition("L8: what is due is ready", (*INDUCTION.hypotheses, short.in_transit(S, j, M), due),
                     short.ready(S, j, M))  # fmt: skip
 
 
-def run_of(world: World, reading: Reading, steps: Sequence[tuple[str, int, str]]) -> Run[Chains]:
+def run_of(world: Interpretation, reading: Reading, steps: Sequence[tuple[str, int, str]]) -> Run[Chains]:
     """Return the run of these steps, each given as ("send" or "receive", process, message)."""
-    run = started(world, S, short.initial)
+    run = start_run(world, S, short.initial)
     for done, process, message in steps:
         move = short.send if done == "send" else short.receive
         at, this = world.process(process), world.message(message)
@@ -81,25 +81,25 @@ def run_of(world: World, reading: Reading, steps: Sequence[tuple[str, int, str]]
     return run
 
 
-def without_itself() -> Sequence[Condition]:
+def refute_without_itself() -> Sequence[Condition]:
     """Refute KS-23senda: 1 sends a to 2 and 3. Process 2 is not told of the copy to 3, and its b overtakes it."""
-    w = world_of(a=(1, {2, 3}), b=(2, {3}))
+    w = interpretation_of(a=(1, {2, 3}), b=(2, {3}))
     steps = [("send", 1, "a"), ("receive", 2, "a"), ("send", 2, "b"), ("receive", 3, "b")]
     run = run_of(w, Reading(counts_itself=False), steps)
-    return [run.condition("KS-23senda: chains of two", short.ordered(run.state))]
+    return [run.condition("KS-23senda: chains of two", short.respects_chains(run.state))]
 
 
-def without_own() -> Sequence[Condition]:
+def refute_without_own() -> Sequence[Condition]:
     """Refute KS-23ownb: 1 sends a and b to 2, which delivers b first."""
-    w = world_of(a=(1, {2}), b=(1, {2}))
+    w = interpretation_of(a=(1, {2}), b=(1, {2}))
     run = run_of(w, Reading(names_own=False), [("send", 1, "a"), ("send", 1, "b"), ("receive", 2, "b")])
-    return [run.condition("KS-23ownb: chains of one", short.ordered(run.state))]
+    return [run.condition("KS-23ownb: chains of one", short.respects_chains(run.state))]
 
 
-def longer() -> Sequence[Condition]:
+def refute_chain_of_three() -> Sequence[Condition]:
     """Refute the lemma for a chain of three, as in Theorem 8: a goes from 1 to 2 and 4, b from 2 to 3, and c from 3 to
     4, where it overtakes a."""
-    w = World(4, {"a": (1, frozenset({2, 4})), "b": (2, frozenset({3})), "c": (3, frozenset({4}))})
+    w = Interpretation(4, {"a": (1, frozenset({2, 4})), "b": (2, frozenset({3})), "c": (3, frozenset({4}))})
     steps = [("send", 1, "a"), ("receive", 2, "a"), ("send", 2, "b"), ("receive", 3, "b"), ("send", 3, "c")]
     run = run_of(w, short.DEFAULT, [*steps, ("receive", 4, "c")])
     return [run.condition("L8 for chains of three", run.state.got(w.process(4), w.message("a")))]
@@ -107,14 +107,14 @@ def longer() -> Sequence[Condition]:
 
 SCRIPT = Path(__file__).parent / "scripts" / "chain_of_three.txt"
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, Lemma 8"
-CHECK = ("chains-two", "--processes", "3", "--property", "C-KS-L8", "--reading")
-CLAIMS: tuple[Claim, ...] = (
-    Claim(
+CHECK_ARGS = ("chains-two", "--processes", "3", "--property", "C-KS-L8", "--reading")
+THEOREMS: tuple[Theorem, ...] = (
+    Theorem(
         "C-KS-L8",
         SOURCE,
         "CO over chains of length two is possible with O(n) identifiers (2n)",
         (INDUCTION,),
-        exact,
+        lemma_8,
         assumptions=(RELIABLE,),
         on_paper=("minimal", "fairness"),
         steps=short.LABELS,
@@ -122,35 +122,37 @@ CLAIMS: tuple[Claim, ...] = (
         " lists with an identifier for each process; a copy waits only for what comes before it on such a chain. What a"
         " process stores is a matrix",
     ),
-    Claim(
+    Theorem(
         "KS-23b",
         SOURCE,
         "j may record its own column as well, by maximum",
         (COLUMNS,),
-        order(COLUMNS, "KS-23b"),
+        order_conditions(COLUMNS, "KS-23b"),
         assumptions=(RELIABLE,),
         steps=short.LABELS,
         formula="the order of deliveries; copies may wait for messages that longer chains tell of",
     ),
-    Claim(
+    Theorem(
         "KS-23senda",
         SOURCE,
         "(1) may leave out the message that carries it",
-        refutation=Refutation(without_itself, (*CHECK, "KS-23senda", "--sends", "2"), 4),
+        refutation=Refutation(refute_without_itself, (*CHECK_ARGS, "KS-23senda", "--sends", "2"), 4),
         repaired="it counts (KS-23sendb): C-KS-L8",
     ),
-    Claim(
+    Theorem(
         "KS-23ownb",
         SOURCE,
         "(2) may leave out the sender's own latest message to j",
-        refutation=Refutation(without_own, (*CHECK, "KS-23ownb", "--sends", "2", "--dests", "unicast"), 3),
+        refutation=Refutation(refute_without_own, (*CHECK_ARGS, "KS-23ownb", "--sends", "2", "--dests", "unicast"), 3),
         repaired="it is named (KS-23owna): C-KS-L8",
     ),
-    Claim(
+    Theorem(
         "KS-23three",
         SOURCE,
         "the same identifiers order chains of three messages",
-        refutation=Refutation(longer, ("chains-two", "--scenario", str(SCRIPT), "--property", "CausalOrder"), 6),
+        refutation=Refutation(
+            refute_chain_of_three, ("chains-two", "--scenario", str(SCRIPT), "--property", "CausalOrder"), 6
+        ),
         repaired="chains of at most two: C-KS-L8",
     ),
 )

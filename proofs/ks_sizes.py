@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterable, Sequence
 import z3
 from z3 import And, Const, Exists, ForAll, Function, If, Implies, Ints, Not
 
-from .claims import Claim, Refutation
-from .concrete_runs import world_of
+from .claims import Refutation, Theorem
+from .concrete_runs import interpretation_of
 from .conditions import Condition
 from .ks_readings import check, run_of, snd
-from .ks_safety import KNOWN, NO_SELF, S, claim
+from .ks_safety import HYPOTHESES, NO_SELF, S, make_theorem
 from .pasts import Message, Process, d, dest, e, m, n, p, sender, x
 from .safety import RELIABLE
 from .steps import Steps
@@ -26,40 +26,40 @@ place = Function("place", Process, Message, Process)
 place_m = Function("place_m", Message, Process, Message, Process)
 
 
-def has_place(D: Callable[[z3.ExprRef], z3.BoolRef], place: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+def is_place(D: Callable[[z3.ExprRef], z3.BoolRef], place: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: `place` is in D, or D is empty and `place` is a destination of m."""
     return If(Exists([left], D(left)), D(place), dest(m, place))
 
 
-def bounded(steps: Steps) -> Iterable[Condition]:
+def entry_bound(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for at most n - 1 entries per sender: their places differ, and none is the sender."""
-    places = ForAll([named], Implies(S.entry(p, named), has_place(lambda d: S.D(p, named, d), place(p, named), named)))
+    places = ForAll([named], Implies(S.entry(p, named), is_place(lambda d: S.D(p, named, d), place(p, named), named)))
     two = And(S.entry(p, m), S.entry(p, n), sender(m) == sender(n), m != n)
-    yield Condition("S1: places in LOG", (*KNOWN, places, two), place(p, m) != place(p, n))
-    yield Condition("S1: the sender is no place in LOG", (*KNOWN, places, S.entry(p, m)), place(p, m) != sender(m))
-    sent = (*KNOWN, S.pasts.sent(x), dest(x, e))
+    yield Condition("S1: places in LOG", (*HYPOTHESES, places, two), place(p, m) != place(p, n))
+    yield Condition("S1: the sender is no place in LOG", (*HYPOTHESES, places, S.entry(p, m)), place(p, m) != sender(m))
+    sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, e))
     O, OD, at = (lambda m: S.O(x, e, m)), (lambda m, d: S.OD(x, e, m, d)), (lambda m: place_m(x, e, m))
-    places = ForAll([named], Implies(O(named), has_place(lambda d: OD(named, d), at(named), named)))
+    places = ForAll([named], Implies(O(named), is_place(lambda d: OD(named, d), at(named), named)))
     yield Condition("S1: places in O_M", (*sent, places, O(m), O(n), sender(m) == sender(n), m != n), at(m) != at(n))
     yield Condition("S1: the sender is no place in O_M", (*sent, places, O(m)), at(m) != sender(m))
 
 
-def room(steps: Steps) -> Iterable[Condition]:
+def empty_entry_bound(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that no entry of a sender lists the sender or a destination of its empty entry."""
     empty = And(S.entry(p, m), Not(Exists([left], S.D(p, m, left))), dest(m, d))
     other = And(S.entry(p, n), sender(n) == sender(m))
-    yield Condition("S2: LOG", (*KNOWN, empty, other), Not(S.D(p, n, d)))
-    yield Condition("S2: the sender is in no D-field of LOG", (*KNOWN, other), Not(S.D(p, n, sender(n))))
-    sent = (*KNOWN, S.pasts.sent(x), dest(x, e))
+    yield Condition("S2: LOG", (*HYPOTHESES, empty, other), Not(S.D(p, n, d)))
+    yield Condition("S2: the sender is in no D-field of LOG", (*HYPOTHESES, other), Not(S.D(p, n, sender(n))))
+    sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, e))
     empty = And(S.O(x, e, m), Not(Exists([left], S.OD(x, e, m, left))), dest(m, d))
     other = And(S.O(x, e, n), sender(n) == sender(m))
     yield Condition("S2: O_M", (*sent, empty, other), Not(S.OD(x, e, n, d)))
 
 
-def per_sender() -> Sequence[Condition]:
+def refute_bound_per_sender() -> Sequence[Condition]:
     """Refute the bound n/2 per sender. Of three processes, 1 sends to 2, 3 and 2. The last copy lists two destinations,
     in two entries that are each smaller than their complements."""
-    w = world_of(a=(1, {2}), b=(1, {3}), c=(1, {2}))
+    w = interpretation_of(a=(1, {2}), b=(1, {3}), c=(1, {2}))
     run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), snd(w, 1, "c")])
     s = run.state
     two, three = w.process(2), w.process(3)
@@ -71,36 +71,36 @@ def per_sender() -> Sequence[Condition]:
     return [run.condition("S4 as printed: the union over a sender's entries is at most n/2", Not(And(*union, alone)))]
 
 
-def per_entry(steps: Steps) -> Iterable[Condition]:
+def bound_per_entry(steps: Steps) -> Iterable[Condition]:
     """Yield the condition that the smaller of an entry's D and its complement has at most n/2 members."""
     size, count = Ints("size count")
     sent = If(count - size < size, count - size, size)
     yield Condition("S4: per entry", (size >= 0, size <= count), And(sent >= 0, 2 * sent <= count))
 
 
-CLAIMS: tuple[Claim, ...] = (
-    claim(
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
         "C-KS-S1",
         "Section 6.2",
         "`0 <= nd_i <= n`; at most n entries per sender in O_M and in LOG",
-        bounded,
+        entry_bound,
         formula="at most n - 1 entries of each sender, since no process sends to itself; nd_i counts processes",
         on_paper=("injection",),
         assumptions=(RELIABLE, NO_SELF, "every message has a destination"),
     ),
-    claim(
+    make_theorem(
         "C-KS-S2",
         "Section 6.2",
         "if some entry of i is empty, the union of i's D-fields has fewer than n elements",
-        room,
+        empty_entry_bound,
         formula="it lacks the destinations of the message with the empty entry, and i itself",
     ),
-    claim(
+    make_theorem(
         "C-KS-S4",
         "Section 6.2",
         "complement encoding gives `0 <= nd_i <= n/2`",
-        per_entry,
-        refutation=Refutation(per_sender, check("KS-4a", "C-KS-S4", "ks-complement"), 3),
+        bound_per_entry,
+        refutation=Refutation(refute_bound_per_sender, check("KS-4a", "C-KS-S4", "ks-complement"), 3),
         repaired="each entry transmits at most n/2 ids (KS-4c)",
     ),
 )

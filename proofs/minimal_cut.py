@@ -13,21 +13,21 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
-Name = tuple[int, int]
+MessageId = tuple[int, int]
 """A message id: (sender, number)."""
-Fact = tuple[Name, int]
+Fact = tuple[MessageId, int]
 """The statement that a message must still reach a destination: (message, destination)."""
-Copy = tuple[Name, int]
+Copy = tuple[MessageId, int]
 """A copy in transit: (message, destination)."""
 Facts = frozenset[Fact]
 
 
 @dataclass(frozen=True)
-class Sending:
+class SentMessage:
     """A message: its destinations, and the messages and deliveries in the past of its send."""
 
     dests: frozenset[int]
-    known: frozenset[Name]
+    known: frozenset[MessageId]
     delivered: frozenset[Fact]
 
 
@@ -38,17 +38,17 @@ class Cut:
 
     processes: int
     at: int
-    sends: frozenset[tuple[Name, Sending]]
+    sends: frozenset[tuple[MessageId, SentMessage]]
     delivered: frozenset[Fact]
     copy: Copy | None = None
 
     @cached_property
-    def sent(self) -> Mapping[Name, Sending]:
+    def sent(self) -> Mapping[MessageId, SentMessage]:
         """The messages by id."""
         return dict(self.sends)
 
     @property
-    def everyone(self) -> range:
+    def process_ids(self) -> range:
         """The process numbers, 1 to n."""
         return range(1, self.processes + 1)
 
@@ -58,7 +58,7 @@ class Cut:
         copies = [(name, d) for name, sending in sorted(self.sent.items()) for d in sorted(sending.dests)]
         return [copy for copy in copies if copy not in self.delivered]
 
-    def known_at(self, process: int) -> frozenset[Name]:
+    def known_at(self, process: int) -> frozenset[MessageId]:
         """Return the messages in the past of a process."""
         own = {name for name in self.sent if name[0] == process}
         got = {name for name, d in self.delivered if d == process}
@@ -72,7 +72,7 @@ class Cut:
         return frozenset(got | learned)
 
     @property
-    def possible(self) -> list[Fact]:
+    def candidate_facts(self) -> list[Fact]:
         """The facts that the holder could have: all those about the messages that it knows."""
         known = self.known_at(self.at) if self.copy is None else self.sent[self.copy[0]].known
         return [(name, d) for name in sorted(known) for d in sorted(self.sent[name].dests)]
@@ -92,7 +92,7 @@ class Cut:
         others = sending.dests - {copy[1]}
         return frozenset(f for f in self._required(sending.known, sending.delivered) if f[1] not in others)
 
-    def _required(self, known: frozenset[Name], delivered: frozenset[Fact]) -> Facts:
+    def _required(self, known: frozenset[MessageId], delivered: frozenset[Fact]) -> Facts:
         """Return the addressed pairs that are not known delivered and precede no known message to that process."""
         covered = {(before, d) for name in known for d in self.sent[name].dests for before in self.sent[name].known}
         addressed = {(name, d) for name in known for d in self.sent[name].dests}
@@ -106,14 +106,14 @@ class Move:
 
     process: int
     dests: frozenset[int] = frozenset()
-    taken: Name | None = None
+    taken: MessageId | None = None
 
 
 @dataclass(frozen=True)
 class Knowledge:
     """The known messages and the facts of a process or a copy."""
 
-    known: frozenset[Name] = frozenset()
+    known: frozenset[MessageId] = frozenset()
     facts: Facts = frozenset()
 
 
@@ -125,12 +125,12 @@ class Observer:
     facts: Facts
     states: dict[int, Knowledge] = field(init=False)
     copies: dict[Copy, Knowledge] = field(init=False)
-    dests: dict[Name, frozenset[int]] = field(init=False)
+    dests: dict[MessageId, frozenset[int]] = field(init=False)
     delivered: set[Fact] = field(init=False)
 
     def __post_init__(self) -> None:
         cut = self.cut
-        self.states = {p: Knowledge(cut.known_at(p), cut.required_at(p)) for p in cut.everyone}
+        self.states = {p: Knowledge(cut.known_at(p), cut.required_at(p)) for p in cut.process_ids}
         self.copies = {c: Knowledge(cut.sent[c[0]].known, cut.required_on(c)) for c in cut.in_transit}
         self.dests = {name: sending.dests for name, sending in cut.sent.items()}
         self.delivered = set(cut.delivered)
@@ -139,7 +139,7 @@ class Observer:
         else:
             self.copies[cut.copy] = replace(self.copies[cut.copy], facts=self.facts)
 
-    def send(self, process: int, dests: frozenset[int]) -> Name:
+    def send(self, process: int, dests: frozenset[int]) -> MessageId:
         """Send the next message of a process (SND) and return its id."""
         name = (process, 1 + sum(sender == process for sender, _ in self.dests))
         known, facts = self.states[process].known, self.states[process].facts
@@ -154,7 +154,7 @@ class Observer:
         """Return whether the copy passes the Delivery Condition."""
         return all((m, d) in self.delivered for m, d in self.copies[copy].facts if d == copy[1])
 
-    def is_right(self, copy: Copy) -> bool:
+    def is_in_order(self, copy: Copy) -> bool:
         """Return whether all causal predecessors of the copy are delivered at its destination."""
         d = copy[1]
         return all((m, d) in self.delivered for m in self.copies[copy].known if d in self.dests[m])
@@ -164,12 +164,12 @@ class Observer:
         (name, at), carried, here = copy, self.copies.pop(copy), self.states[copy[1]]
         known, own = carried.known | {name}, {(name, d) for d in self.dests[name]}
         there = {f for f in carried.facts | own if f[1] != at}
-        kept = {f for f in there | here.facts if self._lasts(f, here.known, here.facts, known, there)}
+        kept = {f for f in there | here.facts if self._survives_merge(f, here.known, here.facts, known, there)}
         self.states[at] = Knowledge(here.known | known, frozenset(kept))
         self.delivered.add(copy)
 
     @staticmethod
-    def _lasts(f: Fact, known: Iterable[Name], facts: Iterable[Fact], other: Iterable[Name],
+    def _survives_merge(f: Fact, known: Iterable[MessageId], facts: Iterable[Fact], other: Iterable[MessageId],
                there: Iterable[Fact]) -> bool:  # fmt: skip
         return (f in facts or f[0] not in known) and (f in there or f[0] not in other)
 
@@ -186,6 +186,6 @@ class Observer:
             copy = move.taken, move.process
             if not self.is_ready(copy):
                 return None
-            wrong = not self.is_right(copy)
+            wrong = not self.is_in_order(copy)
             self.receive(copy)
         return wrong

@@ -26,7 +26,7 @@ from .minimal_cut import Cut, Fact, Facts, Move, Observer
 
 
 @dataclass(frozen=True)
-class Dropped:
+class NecessaryFact:
     """A fact with a shortest violation that follows without it. `indistinguishable`: one has a twin run."""
 
     fact: Fact
@@ -40,13 +40,13 @@ class Optimum:
 
     facts: Facts
     is_unique: bool
-    dropped: tuple[Dropped, ...]
+    dropped: tuple[NecessaryFact, ...]
     questions: int
     """The number of Z3 searches for a continuation."""
 
 
 @dataclass
-class Holder:
+class FactMinimiser:
     """The search for the facts that a cut's holder needs, over continuations with at most `sends` more sends.
 
     `deadline` is a `time.monotonic()` value. Methods raise DeadlineExceeded after it, and Undecided on `unknown`.
@@ -58,13 +58,13 @@ class Holder:
 
     def __post_init__(self) -> None:
         self._continuations = Continuations(self.cut, self.sends, self.deadline)
-        self._questions = 0
+        self._queries = 0
 
-    def violating(self, facts: Facts, *, twin: bool = False, shortest: bool = False) -> tuple[Move, ...] | None:
+    def find_violation(self, facts: Facts, *, twin: bool = False, shortest: bool = False) -> tuple[Move, ...] | None:
         """Return a continuation that violates causal order if the holder has these facts, or None. Raises
         AssertionError if Z3 and the observer disagree."""
-        self._questions += 1
-        found = self._continuations.violating(facts, twin=twin, shortest=shortest)
+        self._queries += 1
+        found = self._continuations.find_violation(facts, twin=twin, shortest=shortest)
         if found is None:
             return None
         if Observer(self.cut, facts).violates(found.moves) is not True:
@@ -73,43 +73,43 @@ class Holder:
             raise AssertionError(f"this is no twin: {found.twin} of {self.cut}")
         return found.moves
 
-    def optimum(self) -> Optimum:
+    def find_optimum(self) -> Optimum:
         """Return a smallest sufficient set of facts, with the evidence for each fact."""
         optimizer = z3.Optimize()
-        chosen = {fact: z3.Bool(str(fact)) for fact in self.cut.possible}
+        chosen = {fact: z3.Bool(str(fact)) for fact in self.cut.candidate_facts}
         optimizer.minimize(z3.Sum([z3.If(bit, 1, 0) for bit in chosen.values()]) if chosen else z3.IntVal(0))
-        smallest = self._smallest(optimizer, chosen)
+        smallest = self._find_smallest(optimizer, chosen)
         if smallest is None:
             raise AssertionError(f"no set of facts keeps causal order after {self.cut}")
         optimizer.add(z3.Or(*(bit != (fact in smallest) for fact, bit in chosen.items())))
         optimizer.add(z3.AtMost(*chosen.values(), len(smallest)) if chosen else z3.BoolVal(False))
-        other = self._smallest(optimizer, chosen)
-        dropped = tuple(self._without(fact, smallest) for fact in sorted(smallest))
-        return Optimum(smallest, other is None, dropped, self._questions)
+        other = self._find_smallest(optimizer, chosen)
+        dropped = tuple(self._show_necessary(fact, smallest) for fact in sorted(smallest))
+        return Optimum(smallest, other is None, dropped, self._queries)
 
-    def _smallest(self, optimizer: z3.Optimize, chosen: dict[Fact, z3.BoolRef]) -> Facts | None:
+    def _find_smallest(self, optimizer: z3.Optimize, chosen: dict[Fact, z3.BoolRef]) -> Facts | None:
         """Return the smallest sufficient set that the optimizer's constraints allow, or None."""
         while has_model(optimizer, self.deadline):
             model = optimizer.model()
             facts = frozenset(fact for fact, bit in chosen.items() if z3.is_true(model.eval(bit)))
-            found = self.violating(facts)
+            found = self.find_violation(facts)
             if found is None:
                 return facts
-            optimizer.add(z3.Or(*(chosen[fact] for fact in self._stops(found, facts))))
+            optimizer.add(z3.Or(*(chosen[fact] for fact in self._blocking_facts(found, facts))))
         return None
 
-    def _stops(self, continuation: Iterable[Move], facts: Facts) -> list[Fact]:
+    def _blocking_facts(self, continuation: Iterable[Move], facts: Facts) -> list[Fact]:
         """Return the facts each of which, added to `facts`, blocks the continuation before its violation."""
         moves = tuple(continuation)
-        more = [fact for fact in self.cut.possible if fact not in facts]
+        more = [fact for fact in self.cut.candidate_facts if fact not in facts]
         return [fact for fact in more if Observer(self.cut, facts | {fact}).violates(moves) is None]
 
-    def _without(self, fact: Fact, facts: Facts) -> Dropped:
+    def _show_necessary(self, fact: Fact, facts: Facts) -> NecessaryFact:
         rest = facts - {fact}
-        found = self.violating(rest, shortest=True)
+        found = self.find_violation(rest, shortest=True)
         if found is None:
             raise AssertionError(f"{fact} is part of a smallest set and can be dropped")
-        return Dropped(fact, found, self.violating(rest, twin=True) is not None)
+        return NecessaryFact(fact, found, self.find_violation(rest, twin=True) is not None)
 
 
 def is_twin(cut: Cut, twin: Cut, facts: Facts, moves: Iterable[Move]) -> bool:

@@ -20,7 +20,7 @@ from .steps import ALL_STEPS, Action, Steps
 time = Function("time", Message, Int)
 """time(m): the position of m among all messages, from 1."""
 
-TIMES = (("no two messages have the same time", ForAll([m, n], Implies(time(m) == time(n), m == n))),)
+TIME_AXIOMS = (("no two messages have the same time", ForAll([m, n], Implies(time(m) == time(n), m == n))),)
 
 
 @dataclass(frozen=True)
@@ -42,7 +42,7 @@ class Token:
         one = ForAll([p, q], Implies(And(self.holds(p), self.holds(q)), p == q))
         return And(one, ForAll([p], And(Not(self.coming(p)), self.turn(p) == 0)))
 
-    def takes(self, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    def allows_send(self, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
         """Return the formula: i holds the token, and M is the next message of the system."""
         return And(self.holds(i), time(M) == self.turn(i) + 1)
 
@@ -54,7 +54,7 @@ class Token:
             nth=lambda v: If(v == self.turn(i) + 1, M, self.nth(v)),
         )
 
-    def passed(self, i: z3.ExprRef, j: z3.ExprRef) -> Token:
+    def after_pass(self, i: z3.ExprRef, j: z3.ExprRef) -> Token:
         """Return the token after i passes it to j (step m1)."""
         return replace(
             self,
@@ -63,7 +63,7 @@ class Token:
             turn=lambda p: If(p == j, self.turn(i), self.turn(p)),
         )
 
-    def taken(self, j: z3.ExprRef) -> Token:
+    def after_take(self, j: z3.ExprRef) -> Token:
         """Return the token after j receives it (step m2)."""
         return replace(self, holds=lambda p: Or(self.holds(p), p == j), coming=lambda p: And(self.coming(p), p != j))
 
@@ -97,4 +97,4 @@ def some_token() -> Token:
 
 def take_token(s: Any, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action m2: j takes the token. `s` is a state with a field `token`."""
-    return Action("taking the token", s.token.coming(j), replace(s, token=s.token.taken(j)))
+    return Action("taking the token", s.token.coming(j), replace(s, token=s.token.after_take(j)))

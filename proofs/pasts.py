@@ -42,7 +42,7 @@ latest_before = Function("latest_before", Message, Message, Process, Message)
 
 Relation = Callable[..., z3.BoolRef]
 
-MESSAGES = (
+MESSAGE_AXIOMS = (
     ("timestamps are those of one sender", ForAll([m, n], Implies(before(m, n), sender(m) == sender(n)))),
     ("no message is before itself", ForAll([m], Not(before(m, m)))),
     ("before is transitive", ForAll([m, n, k], Implies(And(before(m, n), before(n, k)), before(m, k)))),

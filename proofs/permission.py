@@ -14,11 +14,11 @@ from typing import TypeVar
 import z3
 from z3 import And, BoolVal, Const, Exists, ForAll, Function, Implies, Not, Or
 
-from .claims import Claim, Named
+from .claims import NamedFormulas, Theorem
 from .conditions import Condition
-from .lemmas import InductionByLemmas
+from .lemmas import SmallInduction
 from .pasts import (
-    MESSAGES,
+    MESSAGE_AXIOMS,
     Bool,
     Message,
     Pasts,
@@ -41,8 +41,8 @@ from .steps import ALL_STEPS, Action, Steps
 receiver = Function("receiver", Message, Process)
 honest = Function("honest", Process, Bool)
 """The processes at which order is guaranteed. The set is arbitrary and may contain all processes."""
-UNICASTS = (
-    *MESSAGES,
+UNICAST_AXIOMS = (
+    *MESSAGE_AXIOMS,
     ("a message has one destination", ForAll([m, d], dest(m, d) == (d == receiver(m)))),
     ("no process sends to itself", ForAll([m], receiver(m) != sender(m))),
 )
@@ -50,7 +50,7 @@ M = Const("M", Message)
 
 
 @dataclass(frozen=True)
-class HeldBack:
+class SenderState:
     """The state. pasts: the applications' causal pasts. transmitted(m): m has left its sender."""
 
     pasts: Pasts
@@ -65,45 +65,45 @@ class HeldBack:
         return And(honest(receiver(message)), Not(self.delivered(message)))
 
 
-State = TypeVar("State", bound=HeldBack)
-S = HeldBack(some_pasts(), Function("transmitted", Message, Bool))
+State = TypeVar("State", bound=SenderState)
+S = SenderState(some_pasts(), Function("transmitted", Message, Bool))
 
 
-def initial(s: HeldBack) -> z3.BoolRef:
+def initial(s: SenderState) -> z3.BoolRef:
     """Return the initial condition: no event has happened, and all variables are zero or empty."""
     return And(s.pasts.initially(), ForAll([m], Not(s.transmitted(m))))
 
 
-def has_permission(s: HeldBack, M: z3.ExprRef) -> z3.BoolRef:
+def has_permission(s: SenderState, M: z3.ExprRef) -> z3.BoolRef:
     """Return the permission rule: for each n that M's sender delivered before M, all earlier messages of n's sender are
     delivered. Messages from M's receiver and messages to M's sender are exempt."""
     matters = And(before(m, n), sender(m) != receiver(M), receiver(m) != sender(M))
     return ForAll([m, n], Implies(And(delivered_before(M, n, sender(M)), matters), Not(s.pending(m))))
 
 
-def is_next(s: HeldBack, M: z3.ExprRef) -> z3.BoolRef:
+def is_next(s: SenderState, M: z3.ExprRef) -> z3.BoolRef:
     """Return the FIFO rule: M is the oldest undelivered message from its sender to its receiver."""
     earlier = ForAll([m], Implies(And(before(m, M), receiver(m) == receiver(M)), s.delivered(m)))
     return And(Not(s.delivered(M)), earlier)
 
 
-def send(s: HeldBack, M: z3.ExprRef) -> Action:
+def send(s: SenderState, M: z3.ExprRef) -> Action:
     """Return the action in which the application sends M."""
     return Action("send", s.pasts.may_send(sender(M), M), replace(s, pasts=s.pasts.after_send(sender(M), M)))
 
 
-def transmit(s: HeldBack, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
+def transmit(s: SenderState, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
     """Return the action in which M leaves its sender, guarded by `rule`."""
     guard = And(s.pasts.sent(M), Not(s.transmitted(M)), rule)
     return Action("transmission", guard, replace(s, transmitted=lambda m: Or(m == M, s.transmitted(m))))
 
 
-def deliver(s: HeldBack, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
+def deliver(s: SenderState, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
     """Return the action that delivers M, guarded by `rule`."""
     return Action("delivery", And(s.transmitted(M), rule), replace(s, pasts=s.pasts.after_delivery(receiver(M), M)))
 
 
-def actions(s: HeldBack, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
+def actions(s: SenderState, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
     """Return all actions that the two rules allow."""
     return (
         send(s, M),
@@ -112,7 +112,7 @@ def actions(s: HeldBack, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
     )
 
 
-def basic_facts(s: HeldBack) -> Named:
+def basic_facts(s: SenderState) -> NamedFormulas:
     """Return the conjuncts that hold under any rules: those on pasts, without covering and ghost functions."""
     return [
         *s.pasts.basic_facts(),
@@ -121,7 +121,7 @@ def basic_facts(s: HeldBack) -> Named:
     ]
 
 
-def invariant(s: HeldBack) -> Named:
+def invariant(s: SenderState) -> NamedFormulas:
     """Return the invariant: knowledge of a pending message travels at most one hop from its sender."""
     return [
         *basic_facts(s),
@@ -140,10 +140,10 @@ def invariant(s: HeldBack) -> Named:
     ]  # fmt: skip
 
 
-INDUCTION = InductionByLemmas("permission", S, UNICASTS, initial, invariant, actions)
+INDUCTION = SmallInduction("permission", S, UNICAST_AXIOMS, initial, invariant, actions)
 
 
-def obeys_both_rules(algorithm: InductionByLemmas[State], steps: Steps) -> Iterable[Condition]:
+def obeys_both_rules(algorithm: SmallInduction[State], steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that an algorithm transmits only with permission and delivers in FIFO order.
 
     Its actions must change `pasts` and `transmitted` only through this module's `send`, `transmit` and `deliver`. Each
@@ -156,8 +156,8 @@ def obeys_both_rules(algorithm: InductionByLemmas[State], steps: Steps) -> Itera
 
 
 UNICAST = "every message goes to one other process"
-CLAIMS = (
-    Claim("C-HB-SPS", "Almeida 2026, as public summaries state it",
+THEOREMS = (
+    Theorem("C-HB-SPS", "Almeida 2026, as public summaries state it",
           "permission to send and FIFO delivery together imply causal order", (INDUCTION,),
           assumptions=(UNICAST,), steps=("permission", "FIFO")),
 )  # fmt: skip

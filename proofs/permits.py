@@ -16,22 +16,22 @@ import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntSort, Not, Or
 
 from . import permission
-from .claims import Claim, Named
+from .claims import NamedFormulas, Theorem
 from .counting import Number, number
-from .lemmas import InductionByLemmas
+from .lemmas import SmallInduction
 from .pasts import Bool, Message, Process, Relation, before, delivered_before, k, m, n, p, q, sender
-from .permission import UNICAST, HeldBack, M, obeys_both_rules, receiver
+from .permission import UNICAST, M, SenderState, obeys_both_rules, receiver
 from .steps import Action, Steps
 
-NUMBERED = (
-    *permission.UNICASTS,
+NUMBERING_AXIOMS = (
+    *permission.UNICAST_AXIOMS,
     ("numbers start at 1", ForAll([m], number(m) >= 1)),
     ("numbers grow", ForAll([m, n], Implies(before(m, n), number(m) < number(n)))),
 )
 
 
 @dataclass(frozen=True)
-class Permits(HeldBack):
+class Permits(SenderState):
     """The state. ls(p, d), ld(p, s): the last number that p sent to d, and delivered from s. predecessor(m): ls at m's
     send. needs(m): m needs a permit. acked(m): m is acknowledged. granted(m), permitted(m): its permit is sent, and
     received."""
@@ -55,17 +55,17 @@ S = Permits(
 )
 
 
-def also(action: Action, **changes: Any) -> Action:
+def with_changes(action: Action, **changes: Any) -> Action:
     """Return the action with further changes to its next state."""
     return replace(action, after=replace(action.after, **changes))
 
 
-def adding(relation: Relation, M: z3.ExprRef) -> Relation:
+def with_member(relation: Relation, M: z3.ExprRef) -> Relation:
     """Return the set `relation` with M added."""
     return lambda m: Or(m == M, relation(m))
 
 
-def setting(table: Number, owner: z3.ExprRef, other: z3.ExprRef, value: z3.ExprRef) -> Number:
+def with_entry(table: Number, owner: z3.ExprRef, other: z3.ExprRef, value: z3.ExprRef) -> Number:
     """Return the table with the entry (owner, other) set to `value`."""
     return lambda p, q: If(And(p == owner, q == other), value, table(p, q))
 
@@ -103,16 +103,16 @@ class Algorithm:
         has_permits = ForAll([n], Implies(And(self.waits_for(s, M, n), s.needs(n)), s.permitted(n)))
         needs = steps(self.flag, Not(earlier_are_acked(s, M)), BoolVal(False))
         return (
-            also(permission.send(s, M), ls=setting(s.ls, i, j, number(M)),
+            with_changes(permission.send(s, M), ls=with_entry(s.ls, i, j, number(M)),
                  predecessor=lambda m: If(m == M, s.ls(i, j), s.predecessor(m))),
-            also(permission.transmit(s, M, And(is_head, steps(self.wait, has_permits, true))),
+            with_changes(permission.transmit(s, M, And(is_head, steps(self.wait, has_permits, true))),
                  needs=lambda m: If(m == M, needs, s.needs(m))),
-            also(permission.deliver(s, M, steps(self.fifo, s.predecessor(M) == s.ld(j, i), true)),
-                 ld=setting(s.ld, j, i, number(M))),
-            Action("acknowledgement", s.delivered(M), replace(s, acked=adding(s.acked, M))),
+            with_changes(permission.deliver(s, M, steps(self.fifo, s.predecessor(M) == s.ld(j, i), true)),
+                 ld=with_entry(s.ld, j, i, number(M))),
+            Action("acknowledgement", s.delivered(M), replace(s, acked=with_member(s.acked, M))),
             Action("grant", And(s.transmitted(M), steps(self.permit, earlier_are_acked(s, M), true)),
-                   replace(s, granted=adding(s.granted, M))),
-            Action("permit", s.granted(M), replace(s, permitted=adding(s.permitted, M))),
+                   replace(s, granted=with_member(s.granted, M))),
+            Action("permit", s.granted(M), replace(s, permitted=with_member(s.permitted, M))),
         )  # fmt: skip
 
 
@@ -122,7 +122,7 @@ CYKAS = Algorithm("e1", "e2", "e5", "e4", lambda s, M, n: s.pasts.delivered(send
 """Cykas: a message waits for the permits of all messages delivered so far."""
 
 
-def invariant(s: Permits) -> Named:
+def invariant(s: Permits) -> NamedFormulas:
     """Return the inductive invariant about message numbers, acknowledgements and permits."""
     sent = s.pasts.sent
     return [
@@ -143,9 +143,9 @@ def invariant(s: Permits) -> Named:
     ]  # fmt: skip
 
 
-def _claim(id: str, source: str, name: str, algorithm: Algorithm, readings: str) -> Claim:
-    induction = InductionByLemmas(name, S, NUMBERED, initial, invariant, algorithm.actions)
-    return Claim(
+def _make_theorem(id: str, source: str, name: str, algorithm: Algorithm, readings: str) -> Theorem:
+    induction = SmallInduction(name, S, NUMBERING_AXIOMS, initial, invariant, algorithm.actions)
+    return Theorem(
         id,
         f"{source}, in the form of models/README.md",
         f"{name} enforces permission to send and FIFO delivery, and so causal order; no message is delivered twice",
@@ -156,9 +156,9 @@ def _claim(id: str, source: str, name: str, algorithm: Algorithm, readings: str)
     )
 
 
-CLAIMS = (
-    _claim("C-HB-ORDER", "Almeida 2026", "hybrid buffering", HYBRID, "numbers start at 1 (HB-3a)"),
-    _claim("C-CY-ORDER", "Tong, Liittschwager, Kuper 2026", "Cykas", CYKAS,
+THEOREMS = (
+    _make_theorem("C-HB-ORDER", "Almeida 2026", "hybrid buffering", HYBRID, "numbers start at 1 (HB-3a)"),
+    _make_theorem("C-CY-ORDER", "Tong, Liittschwager, Kuper 2026", "Cykas", CYKAS,
            "messages are numbered (CY-1b); a permit waits for all earlier messages (CY-2b, c) and names its message "
            "(CY-3a, b)"),
 )  # fmt: skip

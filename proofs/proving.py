@@ -9,9 +9,9 @@ from typing import Any
 
 import z3
 
-from .answering import signals_between_questions
-from .claims import Claim, Induction
-from .conditions import SECONDS, SEEDS, Answer, Condition, decide, satisfiable
+from .answering import defer_signals
+from .claims import Induction, Theorem
+from .conditions import SEEDS, TIMEOUT_SECONDS, Condition, ConditionResult, decide, find_model
 from .steps import ALL_STEPS
 
 
@@ -23,7 +23,7 @@ class Proof:
     and the failed non-vacuity checks. `seconds` is the time taken, without conditions already decided in this session.
     """
 
-    claim: Claim
+    theorem: Theorem
     verdict: str
     conditions: int
     unproved: tuple[str, ...]
@@ -35,27 +35,27 @@ class Prover:
     """Proves theorems with these seeds. It calls `on_condition` with each condition's name before deciding it."""
 
     seeds: Sequence[int] = SEEDS
-    seconds: float = SECONDS
+    seconds: float = TIMEOUT_SECONDS
     on_condition: Callable[[str], None] = lambda name: None
     decided: list[tuple[Condition, str]] = field(default_factory=list, init=False)
     """Each condition decided so far, with its verdict, which is open unless all seeds agree."""
     _inductions: dict[str, list[Condition]] = field(default_factory=dict)
-    _answers: dict[str, tuple[Answer, ...]] = field(default_factory=dict)
-    _seen: dict[str, list[tuple[str, tuple[z3.BoolRef, ...]]]] = field(default_factory=dict)
-    _witnesses: dict[str, bool] = field(default_factory=dict)
+    _results: dict[str, tuple[ConditionResult, ...]] = field(default_factory=dict)
+    _witness_formulas: dict[str, list[tuple[str, tuple[z3.BoolRef, ...]]]] = field(default_factory=dict)
+    _is_satisfiable: dict[str, bool] = field(default_factory=dict)
 
-    def prove(self, claim: Claim) -> Proof:
+    def prove(self, claim: Theorem) -> Proof:
         """Prove or refute a theorem. Ctrl-C raises KeyboardInterrupt; finished conditions stay cached."""
-        with signals_between_questions():
-            return self._proved(claim)
+        with defer_signals():
+            return self._prove(claim)
 
-    def _proved(self, claim: Claim) -> Proof:
+    def _prove(self, claim: Theorem) -> Proof:
         started = time.perf_counter()
         conditions = [*(c for one in claim.rests_on for c in self._conditions(one)), *claim.conditions(ALL_STEPS)]
         printed = [] if claim.refutation is None else list(claim.refutation.conditions())
-        unproved = [c.name for c in conditions if not self._all(c, "proved")]
-        unproved += [c.name for c in printed if not self._all(c, "refuted")]
-        unproved += [name for name, formulas in self._witnessed(claim) if not self._has_model(name, formulas)]
+        unproved = [c.name for c in conditions if not self._all_seeds_give(c, "proved")]
+        unproved += [c.name for c in printed if not self._all_seeds_give(c, "refuted")]
+        unproved += [name for name, formulas in self._vacuity_checks(claim) if not self._has_model(name, formulas)]
         decided = "refuted" if claim.refutation else "proved"
         to_decide = printed if claim.refutation else conditions
         verdict = "open" if unproved or not to_decide else decided
@@ -68,30 +68,30 @@ class Prover:
             self._inductions[induction.name] = induction.conditions()
         return self._inductions[induction.name]
 
-    def _witnessed(self, claim: Claim) -> Iterator[tuple[str, tuple[z3.BoolRef, ...]]]:
+    def _vacuity_checks(self, claim: Theorem) -> Iterator[tuple[str, tuple[z3.BoolRef, ...]]]:
         """Yield the theorem's non-vacuity checks, building those of each induction only once."""
         for one in claim.rests_on:
-            if one.name not in self._seen:
-                self._seen[one.name] = one.witnesses()
-            yield from self._seen[one.name]
+            if one.name not in self._witness_formulas:
+                self._witness_formulas[one.name] = one.witnesses()
+            yield from self._witness_formulas[one.name]
         yield from claim.witness()
 
-    def _all(self, condition: Condition, verdict: str) -> bool:
+    def _all_seeds_give(self, condition: Condition, verdict: str) -> bool:
         """Return whether every seed gives this verdict. False if there are no seeds."""
-        return {answer.verdict for answer in self._decided(condition)} == {verdict}
+        return {answer.verdict for answer in self._decide(condition)} == {verdict}
 
-    def _decided(self, condition: Condition) -> tuple[Answer, ...]:
+    def _decide(self, condition: Condition) -> tuple[ConditionResult, ...]:
         """Return the condition's result for each seed. The cache identifies conditions by name."""
-        if condition.name not in self._answers:
+        if condition.name not in self._results:
             self.on_condition(condition.name)
-            self._answers[condition.name] = tuple(decide(condition, seed, self.seconds) for seed in self.seeds)
-            verdicts = {answer.verdict for answer in self._answers[condition.name]}
+            self._results[condition.name] = tuple(decide(condition, seed, self.seconds) for seed in self.seeds)
+            verdicts = {answer.verdict for answer in self._results[condition.name]}
             self.decided.append((condition, verdicts.pop() if len(verdicts) == 1 else "open"))
-        return self._answers[condition.name]
+        return self._results[condition.name]
 
     def _has_model(self, name: str, formulas: Iterable[z3.BoolRef]) -> bool:
-        if name not in self._witnesses:
+        if name not in self._is_satisfiable:
             self.on_condition(name)
-            found = satisfiable(formulas, self.seeds[0], self.seconds)
-            self._witnesses[name] = found is not None
-        return self._witnesses[name]
+            found = find_model(formulas, self.seeds[0], self.seconds)
+            self._is_satisfiable[name] = found is not None
+        return self._is_satisfiable[name]

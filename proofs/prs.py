@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal, Not
 
-from .counting import Int, Number, Senders, a, larger, number, some_senders
+from .counting import Int, Number, SenderCounts, a, larger, number, some_senders
 from .pasts import (
     Message,
     Pasts,
@@ -41,7 +41,7 @@ class PRS:
     delivered at l. CB(p, d, k): the causal barrier of p. CBM(x, d, k): the one that x carries."""
 
     pasts: Pasts
-    senders: Senders
+    senders: SenderCounts
     DELIV: Number
     CB: Number
     CBM: Number
@@ -64,7 +64,7 @@ def initial(s: PRS) -> z3.BoolRef:
     return And(s.pasts.initially(), s.senders.initially(), zero)
 
 
-def preceded(CB: Number, M: z3.ExprRef) -> Number:
+def barrier_after(CB: Number, M: z3.ExprRef) -> Number:
     """Return CB after M: for each destination of M, the pair of M replaces all others."""
     return lambda d, a: If(dest(M, d), If(a == sender(M), number(M), 0), CB(d, a))
 
@@ -72,7 +72,7 @@ def preceded(CB: Number, M: z3.ExprRef) -> Number:
 def snd(s: PRS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which i sends M. Step s1 gives M its number."""
     before: Number = lambda d, a: s.CB(i, d, a)  # noqa: E731
-    CB = steps("s3", preceded(before, M), before)
+    CB = steps("s3", barrier_after(before, M), before)
     after = replace(
         s,
         pasts=s.pasts.after_send(i, M),
@@ -108,7 +108,7 @@ def rcv(s: PRS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
     def carried(d: z3.ExprRef, a: z3.ExprRef) -> z3.ArithRef:
         return s.CBM(M, d, a)
 
-    CBM: Number = steps("d4", preceded(carried, M), carried)
+    CBM: Number = steps("d4", barrier_after(carried, M), carried)
 
     def united(d: z3.ExprRef, a: z3.ExprRef) -> z3.ArithRef:
         return steps("d5", larger(s.CB(j, d, a), CBM(d, a)), s.CB(j, d, a))

@@ -14,12 +14,12 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Const, Exists, ForAll, Function, If, Implies, Not, Or
 
-from .bss import to_all
-from .claims import Claim
-from .concrete_runs import World, started
+from .bss import is_broadcast
+from .claims import Theorem
+from .concrete_runs import Interpretation, start_run
 from .conditions import Condition
 from .enabled import undelivered
-from .pasts import MESSAGES, Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, sender, some_pasts, x
+from .pasts import MESSAGE_AXIOMS, Bool, Message, Pasts, Process, Relation, d, dest, hb, m, n, p, sender, some_pasts, x
 from .safety import RELIABLE, M, delivered_in_order, j, send_or_deliver, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
@@ -76,7 +76,7 @@ def send(s: Psync, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Ac
         above=lambda p, m: If(p == i, M, s.above(p, m)),
     )
     remembered = ForAll([m], above_before(M, m) == s.above(i, m))
-    return Action("send", And(s.pasts.may_send(i, M), to_all(M), remembered), after)
+    return Action("send", And(s.pasts.may_send(i, M), is_broadcast(M), remembered), after)
 
 
 def ready(s: Psync, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -127,7 +127,7 @@ def facts(s: Psync) -> list[tuple[str, z3.BoolRef]]:
 S = some_state()
 
 
-def known_there(s: Psync, action: Action) -> list[tuple[str, z3.BoolRef]]:
+def delivery_lemmas(s: Psync, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Return the lemmas that a copy passes d1 only if its whole past is in the view."""
     if action.name != "delivery":
         return []
@@ -139,47 +139,47 @@ def known_there(s: Psync, action: Action) -> list[tuple[str, z3.BoolRef]]:
 
 
 INDUCTION = WitnessedInduction(
-    "Psync", S, MESSAGES, initial, with_pasts(facts), send_or_deliver(send, receive), known_there
+    "Psync", S, MESSAGE_AXIOMS, initial, with_pasts(facts), send_or_deliver(send, receive), delivery_lemmas
 )
-KNOWN = INDUCTION.hypotheses
+HYPOTHESES = INDUCTION.hypotheses
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     delivered = S.pasts.delivered
     yield delivered_in_order("Psync: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
-    yield Condition("Psync: what is due is ready", (*KNOWN, undelivered(S.pasts, j, M), due), ready(S, j, M))
+    yield Condition("Psync: what is due is ready", (*HYPOTHESES, undelivered(S.pasts, j, M), due), ready(S, j, M))
 
 
-def one_of_each(steps: Steps) -> Iterable[Condition]:
+def size_bound(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a copy names only concurrent messages, and so at most one per sender."""
-    named = (*KNOWN, S.pasts.sent(x), S.names(x, m))
+    named = (*HYPOTHESES, S.pasts.sent(x), S.names(x, m))
     yield Condition("Psync: a named message is a latest one", (*named, hb(n, x)), Not(hb(m, n)))
-    yield Condition("Psync: the latest are named", (*KNOWN, S.pasts.sent(x), hb(m, x), Not(S.names(x, m))),
+    yield Condition("Psync: the latest are named", (*HYPOTHESES, S.pasts.sent(x), hb(m, x), Not(S.names(x, m))),
                     Exists([n], And(hb(n, x), hb(m, n))))  # fmt: skip
     two = (*named, S.names(x, n), sender(m) == sender(n))
     yield Condition("B-5: a copy names one message of each participant at most", two, m == n)
 
 
-def one_of_every_participant() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
+def bound_is_tight() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     """Yield a run that attains the bound: two processes send, and one delivers and then names both."""
-    world = World(2, {"a": (1, frozenset({2})), "b": (2, frozenset({1})), "c": (1, frozenset({2}))})
+    world = Interpretation(2, {"a": (1, frozenset({2})), "b": (2, frozenset({1})), "c": (1, frozenset({2}))})
     one, two = world.process(1), world.process(2)
     a, b, c = (world.message(name) for name in world.sends)
-    run = started(world, S, initial).step(lambda s: send(s, one, a)).step(lambda s: send(s, two, b))
+    run = start_run(world, S, initial).step(lambda s: send(s, one, a)).step(lambda s: send(s, two, b))
     run = run.step(lambda s: receive(s, one, b)).step(lambda s: send(s, one, c))
     both = And(run.state.names(c, a), run.state.names(c, b))
     yield "B-5: a copy can name a message of each of two participants", (*run.formulas, both)
 
 
 SOURCE = "Peterson, Buchholz, Schlichting 1989, in the form of models/README.md"
-ASSUMED = (RELIABLE, "every message goes to all participants (PS-1a)")
-CLAIMS = (
-    Claim("C-B-1-PSYNC", SOURCE, "Psync: safety and liveness", (INDUCTION,), safe_and_live, assumptions=ASSUMED,
+ASSUMPTIONS = (RELIABLE, "every message goes to all participants (PS-1a)")
+THEOREMS = (
+    Theorem("C-B-1-PSYNC", SOURCE, "Psync: safety and liveness", (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS,
           on_paper=("minimal", "fairness"), steps=LABELS,
           formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
-    Claim("C-B-5", SOURCE, "the number of attached ids never exceeds the number of participants", (INDUCTION,),
-          one_of_each, one_of_every_participant, assumptions=ASSUMED, on_paper=("injection",), steps=LABELS,
+    Theorem("C-B-5", SOURCE, "the number of attached ids never exceeds the number of participants", (INDUCTION,),
+          size_bound, bound_is_tight, assumptions=ASSUMPTIONS, on_paper=("injection",), steps=LABELS,
           formula="a copy names the messages of its past that no other of them follows: one of each sender at most"),
 )  # fmt: skip

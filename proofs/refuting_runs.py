@@ -30,15 +30,15 @@ class Step:
     depends_on: int = 0
 
 
-def refuting_run(refutation: Refutation) -> tuple[Step, ...] | None:
+def extract_run(refutation: Refutation) -> tuple[Step, ...] | None:
     """Return the run that Z3 finds for a refutation's first condition. Return None if the model is a single state, has
     no per-step relations, or has steps that are not events."""
     condition = next(iter(refutation.conditions()))
     model = decide(condition).model
-    return None if model is None else _Model(model).run()
+    return None if model is None else _ModelReader(model).read_run()
 
 
-class _Model:
+class _ModelReader:
     """Reads the events of a run from a Z3 model."""
 
     def __init__(self, model: z3.ModelRef) -> None:
@@ -48,9 +48,9 @@ class _Model:
         self.processes = {int(c.decl().name()[1:]): c for c in constants if re.fullmatch(r"P\d+", c.decl().name())}
         self.named = {str(sort): [c for c in constants if str(c.sort()) == sort] for sort in ("Message", "Event")}
 
-    def run(self) -> tuple[Step, ...] | None:
+    def read_run(self) -> tuple[Step, ...] | None:
         """Return the event of each step, or None if some step does not add exactly one."""
-        happens = self._sent_or_delivered if "sent@1" in self.functions else self._happened
+        happens = self._sends_and_deliveries if "sent@1" in self.functions else self._events
         if not {"sent@1", "happened@1"} & set(self.functions):
             return None
         steps: list[Step] = []
@@ -65,24 +65,24 @@ class _Model:
             number += 1
         return tuple(steps)
 
-    def _sent_or_delivered(self, number: int) -> Iterator[Step]:
+    def _sends_and_deliveries(self, number: int) -> Iterator[Step]:
         """Yield all sends and deliveries of the first `number` steps."""
         for message in self.named["Message"]:
             name = message.decl().name()
             if self.holds(f"sent@{number}", message):
-                yield Step("send", self.process("sender", message), name, self.addressed("dest", message))
+                yield Step("send", self.process("sender", message), name, self.destinations("dest", message))
             for d, process in self.processes.items():
                 if self.holds(f"delivered@{number}", process, message, process):
                     yield Step("delivery", d, name)
 
-    def _happened(self, number: int) -> Iterator[Step]:
+    def _events(self, number: int) -> Iterator[Step]:
         """Yield all events of the first `number` steps. A message is named after its send event."""
         for event in self.named["Event"]:
             if not self.holds(f"happened@{number}", event):
                 continue
             process, depends_on = self.process("proc", event), self.value("latest_number", event).as_long()
             if self.holds("is_send", event):
-                yield Step("send", process, event.decl().name(), self.addressed("to", event), depends_on)
+                yield Step("send", process, event.decl().name(), self.destinations("to", event), depends_on)
             elif self.holds("is_delivery", event):
                 of = self.value("of", event)
                 sent = next(other for other in self.named["Event"] if z3.eq(self.model.eval(other), of))
@@ -103,6 +103,6 @@ class _Model:
         value = self.value(name, of)
         return next(number for number, constant in self.processes.items() if z3.eq(self.model.eval(constant), value))
 
-    def addressed(self, name: str, message: z3.ExprRef) -> frozenset[int]:
+    def destinations(self, name: str, message: z3.ExprRef) -> frozenset[int]:
         """Return the destinations of a message."""
         return frozenset(number for number, process in self.processes.items() if self.holds(name, message, process))

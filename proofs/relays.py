@@ -8,7 +8,7 @@ from z3 import If
 from .pasts import Pasts
 
 
-def either(condition: z3.BoolRef, one: Pasts, other: Pasts) -> Pasts:
+def ite_pasts(condition: z3.BoolRef, one: Pasts, other: Pasts) -> Pasts:
     """Return the pasts `one` if the condition holds, and `other` otherwise."""
     return Pasts(
         sent=lambda m: If(condition, one.sent(m), other.sent(m)),

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal, Not
 
-from .counting import Channels, Int, Number, a, index, larger, some_channels
+from .counting import ChannelCounts, Int, Number, a, index, larger, some_channels
 from .pasts import Message, Pasts, Process, d, dest, hb, m, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
@@ -25,7 +25,7 @@ class RST:
     delivered. ST(x, a, d): the matrix that x carries. `pasts` and `channels` are ghosts."""
 
     pasts: Pasts
-    channels: Channels
+    channels: ChannelCounts
     SENT: Number
     DELIV: Number
     ST: Number

@@ -92,7 +92,7 @@ def may_send(s: SA, i: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
     )
 
 
-def sent_by(s: SA, i: z3.ExprRef, x: z3.ExprRef, reset: str, count: str, carried: Number, steps: Steps) -> SA:
+def after_send(s: SA, i: z3.ExprRef, x: z3.ExprRef, reset: str, count: str, carried: Number, steps: Steps) -> SA:
     """Return the state after i sends x with the matrix `carried`. Its destinations' columns count only x."""
 
     def M(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
@@ -113,15 +113,15 @@ def sent_by(s: SA, i: z3.ExprRef, x: z3.ExprRef, reset: str, count: str, carried
 
 def snd(s: SA, i: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action User Send: i sends x."""
-    after = sent_by(
+    after = after_send(
         s, i, x, "u2 reset", "u2 count", lambda a, d: steps("u1", s.M(i, a, d), z3.IntVal(0)), steps
     )  # fmt: skip
     return Action("user send", And(may_send(s, i, x), user(x)), after)
 
 
-def xsnd(s: SA, i: z3.ExprRef, x: z3.ExprRef, e: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def send_extra(s: SA, i: z3.ExprRef, x: z3.ExprRef, e: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action Extra Send: i sends x to e, carrying only column e."""
-    after = sent_by(
+    after = after_send(
         s, i, x, "x2 reset", "x2 count",
         lambda a, d: steps("x2", If(d == e, s.M(i, a, d), 0), z3.IntVal(0)), steps,
     )  # fmt: skip
@@ -139,7 +139,7 @@ def ready(s: SA, j: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
     return satisfied(s, lambda a, b: s.Mm(x, a, b), j)
 
 
-def delivered_at(s: SA, j: z3.ExprRef, x: z3.ExprRef, count: str, steps: Steps) -> SA:
+def after_delivery(s: SA, j: z3.ExprRef, x: z3.ExprRef, count: str, steps: Steps) -> SA:
     """Return the state after j delivers and counts x, without merging its past or matrix."""
     return replace(
         s,
@@ -167,7 +167,7 @@ def rcv(s: SA, j: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
         return If(Or(m == x, hb(m, x)), theirs, s.holder(j, m, d))
 
     after = replace(
-        delivered_at(s, j, x, "d2 count", steps),
+        after_delivery(s, j, x, "d2 count", steps),
         past=lambda p, m: Or(s.past(p, m), And(p == j, Or(m == x, hb(m, x)))),
         holder=lambda p, m, d: If(p == j, holder(m, d), s.holder(p, m, d)),
         M=lambda p, a, d: If(p == j, M(a, d), s.M(p, a, d)),
@@ -176,10 +176,10 @@ def rcv(s: SA, j: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
     return Action("user delivery", guard, after)
 
 
-def xrcv(s: SA, j: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def receive_extra(s: SA, j: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action Extra Receive: j delivers x and learns nothing from it."""
     guard = And(in_transit(s, j, x), Not(user(x)), steps("x3", ready(s, j, x), BoolVal(True)))
-    return Action("extra delivery", guard, delivered_at(s, j, x, "x3 count", steps))
+    return Action("extra delivery", guard, after_delivery(s, j, x, "x3 count", steps))
 
 
 def facts_of_messages(s: SA) -> list[tuple[str, z3.BoolRef]]:
@@ -209,7 +209,7 @@ def facts_of_messages(s: SA) -> list[tuple[str, z3.BoolRef]]:
     ]  # fmt: skip
 
 
-def held(count: z3.ArithRef, h: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+def is_holder(count: z3.ArithRef, h: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: h goes to d, is within `count`, and equals or follows m."""
     return And(dest(h, d), Or(h == m, hb(m, h)), index(h, d) <= count)
 
@@ -240,10 +240,10 @@ def facts(s: SA) -> list[tuple[str, z3.BoolRef]]:
         ("the own column is zero", ForAll([p, a], s.M(p, a, p) == 0)),
         ("what is known is delivered or held",
          ForAll([p, m, d], Implies(And(s.past(p, m), dest(m, d)),
-                                   Or(s.delivered(d, m), And(s.sent(h), held(s.M(p, sender(h), d), h, m, d)))))),
+                                   Or(s.delivered(d, m), And(s.sent(h), is_holder(s.M(p, sender(h), d), h, m, d)))))),
         ("what happened before a send is delivered or held",
          ForAll([x, m, d], Implies(And(carries, hb(m, x), dest(m, d)),
-                                   Or(s.delivered(d, m), And(s.sent(g), held(s.Mm(x, sender(g), d), g, m, d)))))),
+                                   Or(s.delivered(d, m), And(s.sent(g), is_holder(s.Mm(x, sender(g), d), g, m, d)))))),
         ("causal order", causal_order(s)),
         ("what is delivered was ready", ForAll([d, x, a], Implies(s.delivered(d, x), s.DELIV(d, a) >= s.Mm(x, a, d)))),
     ]  # fmt: skip

@@ -12,9 +12,9 @@ from typing import Any
 import z3
 from z3 import And, Consts, ForAll, Implies, Or
 
-from .claims import Claim, Induction, Named, Refutation, State
+from .claims import Induction, NamedFormulas, Refutation, State, Theorem
 from .conditions import Condition
-from .enabled import waits
+from .enabled import waiting_formulas
 from .pasts import Message, Pasts, Process, before, dest, hb, latest_before, m, p, sender
 from .steps import ALL_STEPS, Action, Steps
 
@@ -27,7 +27,7 @@ Transition = Callable[[State, z3.ExprRef, z3.ExprRef, Steps], Action]
 """The action of a process with a message."""
 
 
-def with_pasts(facts: Callable[[Any], Named]) -> Callable[[Any], Named]:
+def with_pasts(facts: Callable[[Any], NamedFormulas]) -> Callable[[Any], NamedFormulas]:
     """Return the invariant that consists of the theory of pasts and the `facts` of an algorithm."""
     return wraps(facts)(lambda s: [*s.pasts.facts(), *facts(s)])
 
@@ -48,7 +48,7 @@ def delivered_in_order(name: str, induction: Induction[Any]) -> Condition:
     return Condition(name, (*induction.hypotheses, delivered(j, M2, j), hb(M1, M2), dest(M1, j)), delivered(j, M1, j))
 
 
-def predecessors_delivered(pasts: Pasts, j: z3.ExprRef) -> Named:
+def predecessors_delivered(pasts: Pasts, j: z3.ExprRef) -> NamedFormulas:
     """Return two lemmas about a copy of M that j may deliver: its latest predecessors are delivered, and so are all."""
     must, latest = And(hb(m, M), dest(m, j)), latest_before(M, m, j)
     return (
@@ -70,7 +70,10 @@ def waiting_copy(
     """Return the witness that the guard of `deliver` holds back some copy in some state of the invariant."""
     s = induction.state
     return lambda: [
-        (f"{name}: a copy waits", (*induction.hypotheses, *waits(s.pasts, j, M, deliver(s, j, M, ALL_STEPS).guard)))
+        (
+            f"{name}: a copy waits",
+            (*induction.hypotheses, *waiting_formulas(s.pasts, j, M, deliver(s, j, M, ALL_STEPS).guard)),
+        )
     ]
 
 
@@ -81,7 +84,7 @@ def unsafe_reading(
     steps: int,
     conditions: Callable[[], Sequence[Condition]],
     options: tuple[str, ...] = (),
-) -> Claim:
+) -> Theorem:
     """Return the refuted claim that a reading of an algorithm keeps causal order.
 
     `precede check` with 3 processes, 3 sends and `options` finds a counterexample of `steps` steps.
@@ -89,4 +92,4 @@ def unsafe_reading(
     check = (algorithm.lower(), "--reading", reading, "--processes", "3", "--sends", "3", *options)
     statement = f"{algorithm} with the reading {reading} preserves causal order"
     refutation = Refutation(conditions, check, steps)
-    return Claim(f"C-B-1-{reading}", "models/README.md", statement, assumptions=assumptions, refutation=refutation)
+    return Theorem(f"C-B-1-{reading}", "models/README.md", statement, assumptions=assumptions, refutation=refutation)

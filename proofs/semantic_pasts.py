@@ -158,7 +158,7 @@ def after_delivery(s: SemanticPasts, j: z3.ExprRef, f: z3.ExprRef, x: z3.ExprRef
     )
 
 
-def facts_of_pasts(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
+def pasts_invariant(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
     """Return the named conjuncts that hold of all pasts. Together they are inductive."""
     happened, past, ECV, MCV = s.happened, s.past, s.ECV, s.MCV
     last, kth, top, top_of = via(e, f), s.nth(a, d, v), s.source(p, q), source_of(f, q)
@@ -224,7 +224,7 @@ def facts_of_pasts(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
     ]  # fmt: skip
 
 
-def kind(f: z3.ExprRef, name: str) -> z3.BoolRef:
+def has_kind(f: z3.ExprRef, name: str) -> z3.BoolRef:
     """Return the formula: f is the named kind of event, and has destinations only if it is a send."""
     kinds = And(is_send(f) if name == "send" else Not(is_send(f)), is_delivery(f) == (name == "delivery"))
     return And(kinds, Not(to(f, proc(f))) if name == "send" else ForAll([d], Not(to(f, d))))

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, If, Implies, IntVal, Not, Or
 
-from .counting import Int, Number, Senders, a, larger, number, some_senders
+from .counting import Int, Number, SenderCounts, a, larger, number, some_senders
 from .pasts import Bool, Message, Pasts, Process, Relation, covered_before, d, dest, hb, m, n, p, sender, some_pasts, x
 from .steps import ALL_STEPS, Action, Steps
 
@@ -27,7 +27,7 @@ class SES:
     tm(x, a), has_M(x, d), VM(x, d, a): the clock and pairs that x carries."""
 
     pasts: Pasts
-    senders: Senders
+    senders: SenderCounts
     T: Number
     has: Relation
     V: Number
@@ -95,7 +95,7 @@ def ready(s: SES, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 Pairs = tuple[Callable[[z3.ExprRef], z3.BoolRef], Callable[[z3.ExprRef, z3.ExprRef], z3.ArithRef]]
 
 
-def merged(ours: Pairs, theirs: Pairs) -> Pairs:
+def merge_pairs(ours: Pairs, theirs: Pairs) -> Pairs:
     """Return the union of two sets of pairs, with the maximum vector where both have a destination."""
 
     def has(d: z3.ExprRef) -> z3.BoolRef:
@@ -113,8 +113,8 @@ def rcv(s: SES, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
     ours: Pairs = (lambda d: s.has(j, d), lambda d, a: s.V(j, d, a))
     carried: Pairs = (lambda d: And(s.has_M(M, d), d != j), lambda d, a: s.VM(M, d, a))
     copies: Pairs = (lambda d: And(dest(M, d), d != j), lambda d, a: s.tm(M, a))
-    pairs = steps("d3", merged(ours, carried), ours)
-    has, V = steps("d4", merged(pairs, copies), pairs)
+    pairs = steps("d3", merge_pairs(ours, carried), ours)
+    has, V = steps("d4", merge_pairs(pairs, copies), pairs)
 
     def T(a: z3.ExprRef) -> z3.ArithRef:
         return steps("d5", larger(s.T(j, a), s.tm(M, a)), s.T(j, a))

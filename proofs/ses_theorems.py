@@ -10,12 +10,12 @@ from collections.abc import Iterable
 from z3 import And, ForAll, Implies, Not, Or
 
 from . import ses
-from .claims import Claim
-from .concrete_runs import P1, P2, P3, A, B, Step, overtaken, world_of
+from .claims import Theorem
+from .concrete_runs import P1, P2, P3, A, B, Step, interpretation_of, order_refutation
 from .conditions import Condition
-from .counting import NUMBERS, a, number
+from .counting import NUMBER_AXIOMS, a, number
 from .enabled import is_due, undelivered
-from .pasts import MESSAGES, covered_before, dest, hb, sender
+from .pasts import MESSAGE_AXIOMS, covered_before, dest, hb, sender
 from .safety import M1, RELIABLE, M, delivered_in_order, i, j, send_or_deliver, unsafe_reading, waiting_copy, with_pasts
 from .steps import Steps
 from .witnessed import WitnessedInduction
@@ -23,18 +23,18 @@ from .witnessed import WitnessedInduction
 S = ses.some_state()
 
 INDUCTION = WitnessedInduction(
-    "SES", S, (*MESSAGES, *NUMBERS), ses.initial, with_pasts(ses.facts), send_or_deliver(ses.snd, ses.rcv)
+    "SES", S, (*MESSAGE_AXIOMS, *NUMBER_AXIOMS), ses.initial, with_pasts(ses.facts), send_or_deliver(ses.snd, ses.rcv)
 )
-KNOWN = INDUCTION.hypotheses
-ASSUMED = (RELIABLE, "no process sends to itself")
+HYPOTHESES = INDUCTION.hypotheses
+ASSUMPTIONS = (RELIABLE, "no process sends to itself")
 
 
-def safe_and_live(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
     known = S.pasts.past
     yield delivered_in_order("SES: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
-    here = (*KNOWN, due)
+    here = (*HYPOTHESES, due)
     counted = Or(And(hb(M1, M), dest(M1, j)), covered_before(M, M1, j))
     yield Condition("SES: what was sent to j, or before a send to j, is known at j", (*here, counted), known(j, M1))
     count = S.VM(M, j, a)
@@ -60,13 +60,15 @@ SES_1B: list[Step[ses.SES]] = [
     lambda s: ses.snd(s, P1, B), lambda s: ses.rcv(s, P2, B, WITHOUT_D4),
 ]  # fmt: skip
 """P3 broadcasts A. P1 delivers it and sends B, which overtakes A at P2."""
-without_d4 = overtaken(INDUCTION, world_of(A=(3, {1, 2}), B=(1, {2})), SES_1B, "SES-1b: P2 does not deliver B before A")
+refute_without_d4 = order_refutation(
+    INDUCTION, interpretation_of(A=(3, {1, 2}), B=(1, {2})), SES_1B, "SES-1b: P2 does not deliver B before A"
+)
 
 
-CLAIMS = (
-    Claim("C-B-1-SES", "Schiper, Eggli, Sandoz 1989, in the form of models/README.md", "SES: safety and liveness",
-          (INDUCTION,), safe_and_live, assumptions=ASSUMED, on_paper=("minimal", "fairness"), steps=ses.LABELS,
+THEOREMS = (
+    Theorem("C-B-1-SES", "Schiper, Eggli, Sandoz 1989, in the form of models/README.md", "SES: safety and liveness",
+          (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=ses.LABELS,
           witness=waiting_copy("SES", INDUCTION, ses.rcv),
           formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
-    unsafe_reading("SES", ASSUMED, "SES-1b", 4, without_d4),
+    unsafe_reading("SES", ASSUMPTIONS, "SES-1b", 4, refute_without_d4),
 )  # fmt: skip

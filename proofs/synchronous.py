@@ -13,10 +13,10 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, Implies, Not, Or
 
-from .claims import Claim
+from .claims import Theorem
 from .conditions import Condition
 from .enabled import undelivered
-from .pasts import MESSAGES, Bool, Pasts, Process, Relation, d, dest, e, hb, m, p, sender, some_pasts, x
+from .pasts import MESSAGE_AXIOMS, Bool, Pasts, Process, Relation, d, dest, e, hb, m, p, sender, some_pasts, x
 from .safety import M, delivered_in_order, i, j, with_pasts
 from .steps import ALL_STEPS, Action, Steps
 from .witnessed import WitnessedInduction
@@ -46,17 +46,17 @@ def initial(s: Synchronous) -> z3.BoolRef:
     return And(s.pasts.initially(), ForAll([p, d], Not(Or(s.awaited(p, d), s.told(p, d)))))
 
 
-def to_one(M: z3.ExprRef) -> z3.BoolRef:
+def is_unicast(M: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: M goes to exactly one process other than its sender."""
     return And(Exists([d], dest(M, d)), ForAll([d, e], Implies(And(dest(M, d), dest(M, e)), d == e)),
                Not(dest(M, sender(M))))  # fmt: skip
 
 
-def meet(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def rendezvous(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action of KS-27a: i sends M to j, which delivers it in the same step."""
     sent = s.pasts.after_send(i, M)
     after = replace(s, pasts=steps("d1", sent.after_delivery(j, M), sent))
-    return Action("rendezvous", And(s.pasts.may_send(i, M), to_one(M), dest(M, j)), after)
+    return Action("rendezvous", And(s.pasts.may_send(i, M), is_unicast(M), dest(M, j)), after)
 
 
 def send(s: Synchronous, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -67,7 +67,7 @@ def send(s: Synchronous, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS)
         awaited=lambda p, d: Or(s.awaited(p, d), steps("s3", And(p == i, dest(M, d)), BoolVal(False))),
     )
     free = steps("s1", ForAll([d], Not(s.awaited(i, d))), BoolVal(True))
-    return Action("send", And(s.pasts.may_send(i, M), to_one(M), free), after)
+    return Action("send", And(s.pasts.may_send(i, M), is_unicast(M), free), after)
 
 
 def receive(s: Synchronous, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -80,7 +80,7 @@ def receive(s: Synchronous, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STE
     return Action("delivery", undelivered(s.pasts, j, M), after)
 
 
-def hear(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+def receive_ack(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action of KS-27b in which i receives the acknowledgement from j."""
     here = lambda p, d: And(p == i, d == j)  # noqa: E731
     awaited = lambda p, d: And(s.awaited(p, d), Not(here(p, d)))  # noqa: E731
@@ -124,45 +124,45 @@ S = some_state()
 INDUCTION = WitnessedInduction(
     "synchronous",
     S,
-    MESSAGES,
+    MESSAGE_AXIOMS,
     initial,
     with_pasts(facts),
-    lambda s, steps: (meet(s, i, j, M, steps),),
+    lambda s, steps: (rendezvous(s, i, j, M, steps),),
 )
 INDUCTION_B = WitnessedInduction(
     "synchronous, with acknowledgements",
     S,
-    MESSAGES,
+    MESSAGE_AXIOMS,
     initial,
     with_pasts(facts_b),
-    lambda s, steps: (send(s, i, M, steps), receive(s, j, M, steps), hear(s, i, j, steps)),
+    lambda s, steps: (send(s, i, M, steps), receive(s, j, M, steps), receive_ack(s, i, j, steps)),
 )
 
 
-def ordered(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order under KS-27a, and that a rendezvous waits for no other message."""
     yield delivered_in_order("KS-27a: M is delivered before M'", INDUCTION)
-    meeting = (*INDUCTION.hypotheses, S.pasts.may_send(i, M), to_one(M), dest(M, j))
-    yield Condition("KS-27a: a send can take place at once", meeting, meet(S, i, j, M).guard)
+    meeting = (*INDUCTION.hypotheses, S.pasts.may_send(i, M), is_unicast(M), dest(M, j))
+    yield Condition("KS-27a: a send can take place at once", meeting, rendezvous(S, i, j, M).guard)
 
 
-def ordered_b(steps: Steps) -> Iterable[Condition]:
+def safety_and_liveness_b(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order under KS-27b, and that a waiting sender can always progress."""
     known = INDUCTION_B.hypotheses
     yield delivered_in_order("KS-27b: M is delivered before M'", INDUCTION_B)
     waits = (*known, S.awaited(i, j))
-    moves = Or(hear(S, i, j).guard, Exists([m], And(sender(m) == i, receive(S, j, m).guard)))
+    moves = Or(receive_ack(S, i, j).guard, Exists([m], And(sender(m) == i, receive(S, j, m).guard)))
     yield Condition("KS-27b: what a sender waits for can take place", waits, moves)
 
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, synchronous unicast"
-ASSUMED = ("no copy is lost or duplicated", "every message goes to one other process")
-CLAIMS = (
-    Claim("C-KS-SC-SYNC", SOURCE, "synchronous unicast: causal order with no control information", (INDUCTION,),
-          ordered, assumptions=(*ASSUMED, "a send and its delivery are one step (KS-27a)"), steps=LABELS,
+ASSUMPTIONS = ("no copy is lost or duplicated", "every message goes to one other process")
+THEOREMS = (
+    Theorem("C-KS-SC-SYNC", SOURCE, "synchronous unicast: causal order with no control information", (INDUCTION,),
+          safety_and_liveness, assumptions=(*ASSUMPTIONS, "a send and its delivery are one step (KS-27a)"), steps=LABELS,
           formula="causal order; nothing is ever in transit, and no send waits for another"),
-    Claim("C-KS-SC-SYNC-B", SOURCE, "synchronous unicast, where only the next send waits: the same", (INDUCTION_B,),
-          ordered_b, assumptions=(*ASSUMED, "channels need not be FIFO (KS-27b)"), on_paper=("fairness",),
+    Theorem("C-KS-SC-SYNC-B", SOURCE, "synchronous unicast, where only the next send waits: the same", (INDUCTION_B,),
+          safety_and_liveness_b, assumptions=(*ASSUMPTIONS, "channels need not be FIFO (KS-27b)"), on_paper=("fairness",),
           steps=LABELS_B,
           formula="causal order; every copy in transit can be delivered, and what a sender waits for is on its way"),
 )  # fmt: skip

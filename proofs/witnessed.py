@@ -9,19 +9,19 @@ from typing import TypeVar
 import z3
 
 from .claims import Induction
-from .lemmas import InductionByLemmas
+from .lemmas import SmallInduction
 from .safety import i, j, one_message_among
 
-State = TypeVar("State")
+StateT = TypeVar("StateT")
 
 
 @dataclass(frozen=True)
-class WitnessedInduction(InductionByLemmas[State]):
+class WitnessedInduction(SmallInduction[StateT]):
     """`small` restricts the witnesses only: a model with it is one without it. `written` says of formulas that they
     have a model with a few named elements, without quantifiers: such a model is one of the formulas. By default a
     witness has one message and two processes."""
 
-    small: Callable[[State], z3.BoolRef] = lambda state: one_message_among(i, j)
+    small: Callable[[StateT], z3.BoolRef] = lambda state: one_message_among(i, j)
     written: Callable[[tuple[z3.BoolRef, ...]], tuple[z3.BoolRef, ...]] = lambda formulas: formulas
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import one_spark
-from browser import started, why_none
+from browser import start_browser, unavailable_reason
 from precede.checker.bounds import Bounds
 
 if TYPE_CHECKING:
@@ -30,9 +30,9 @@ os.environ.setdefault("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1")
 signal.signal(signal.SIGINT, signal.default_int_handler)
 """Commands that are started in the background ignore Ctrl-C, and so would all that tests start."""
 
-DEFAULT = "not sweep"
+DEFAULT_MARK_EXPRESSION = "not sweep"
 """The mark expression that pyproject.toml sets."""
-SIZE = ("processes", "sends")
+SIZE_FIELDS = ("processes", "sends")
 
 
 def pytest_configure() -> None:
@@ -43,9 +43,9 @@ def pytest_configure() -> None:
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Apply `sweep` marks that name case ids, and keep slow tests that the command line names."""
-    _mark_cases(items)
+    _restrict_marks_to_cases(items)
     named = [argument for argument in config.args if "::" in argument]
-    if named and config.option.markexpr == DEFAULT:
+    if named and config.option.markexpr == DEFAULT_MARK_EXPRESSION:
         folder = config.invocation_params.dir
         left_out = [item for item in items if item.get_closest_marker("sweep") and not _is_named(item, named, folder)]
         config.option.markexpr = ""
@@ -58,7 +58,7 @@ def pytest_make_parametrize_id(val: object) -> str | None:
     if not isinstance(val, Bounds):
         return None
     values = {field.name: (getattr(val, field.name), field.default) for field in fields(val)}
-    told = {name: value for name, (value, default) in values.items() if value != default or name in SIZE}
+    told = {name: value for name, (value, default) in values.items() if value != default or name in SIZE_FIELDS}
     return ", ".join(f"{name}={value}" for name, value in told.items())
 
 
@@ -87,14 +87,14 @@ def pytest_sessionfinish() -> None:
 @pytest.fixture(scope="session")
 def browser() -> Iterator[Any]:
     """One browser for all tests of pages; they are skipped where there is none."""
-    reason = why_none()
+    reason = unavailable_reason()
     if reason:
         pytest.skip(reason)
-    with started() as driver:
+    with start_browser() as driver:
         yield driver
 
 
-def _mark_cases(items: Iterable[pytest.Item]) -> None:
+def _restrict_marks_to_cases(items: Iterable[pytest.Item]) -> None:
     """Remove `sweep("ID")` from the cases that it does not name. An unknown id is an error."""
     cases: dict[str, set[str]] = {}
     marks: dict[str, set[str]] = {}

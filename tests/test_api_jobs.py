@@ -16,7 +16,7 @@ import pytest
 from precede import audit, explore, query, read_trace, simulate, tlc
 from precede.checker.api.tlc_check import TlcOptions, run_cross_check
 from precede.checker.cli import cli, run
-from precede.checker.engine.limits import signals_passed_on
+from precede.checker.engine.limits import forward_signals
 from precede.checker.errors import ConfigurationError, EnvironmentProblem, UsageError
 from precede.models import Model, Packet, Step
 from precede.models.catalog import CATALOG
@@ -182,7 +182,7 @@ def test_a_signal_ends_tlc_and_then_reaches_the_callers_handler():
     received = []
     before = signal.signal(signal.SIGTERM, lambda number, frame: received.append(number))
     try:
-        with signals_passed_on():
+        with forward_signals():
             result = run_cross_check(TlcOptions(model="rst"), lambda progress: signal.raise_signal(signal.SIGTERM))
     finally:
         signal.signal(signal.SIGTERM, before)

@@ -18,7 +18,7 @@ SMALL = ("--processes", "3", "--sends", "2")
 SCENARIOS = Path(__file__).parent / "scenarios"
 
 
-def error_of(capsys, *arguments):
+def run_for_error(capsys, *arguments):
     """Run a failing command; return its exit code and its one line of stderr. Stdout must be empty."""
     code = run(arguments)
     out, err = capsys.readouterr()
@@ -67,9 +67,9 @@ def error_of(capsys, *arguments):
         (2, "no model", ("bench", "unheard-of")),
     ],
 )
-def test_a_mistake_is_one_line_that_teaches(capsys, tmp_path, monkeypatch, code, hint, arguments):
+def test_a_usage_error_is_one_line_with_a_hint(capsys, tmp_path, monkeypatch, code, hint, arguments):
     monkeypatch.chdir(tmp_path)
-    found, line = error_of(capsys, *arguments)
+    found, line = run_for_error(capsys, *arguments)
     assert found == code and hint in line
     assert list(tmp_path.iterdir()) == []
 
@@ -77,7 +77,7 @@ def test_a_mistake_is_one_line_that_teaches(capsys, tmp_path, monkeypatch, code,
 @pytest.mark.parametrize("content", [b"", b"{", b"[1, 2]", b"\x00\xff\xfe", b'{"format": "other"}', b"[" * 100_000])
 def test_a_foreign_trace_file_is_refused(capsys, tmp_path, content):
     (tmp_path / "foreign.json").write_bytes(content)
-    assert error_of(capsys, "trace", "show", str(tmp_path / "foreign.json"))[0] == 153
+    assert run_for_error(capsys, "trace", "show", str(tmp_path / "foreign.json"))[0] == 153
 
 
 def test_holds_exits_with_0_and_says_for_which_runs(capsys):
@@ -103,7 +103,7 @@ def test_a_limit_exits_with_3_and_never_says_holds(capsys):
     assert {p["verdict"] for p in result["properties"].values()} == {"incomplete"}
 
 
-def test_json_on_standard_output_is_alone_and_whole(capsys):
+def test_json_on_stdout_is_complete_and_the_only_output(capsys):
     assert run(["check", "ks", *SMALL, "--json", "-"]) == 0
     out, err = capsys.readouterr()
     result = json.loads(out)
@@ -132,7 +132,7 @@ def test_a_trace_is_written_shown_drawn_and_replayed(capsys, tmp_path):
     assert drawing.read_text().rstrip().endswith("</svg>")
     assert run(["trace", "replay", trace]) == 0
     assert "the same" in capsys.readouterr().out
-    assert error_of(capsys, "trace", "show", trace, "--process", "9")[0] == 2
+    assert run_for_error(capsys, "trace", "show", trace, "--process", "9")[0] == 2
 
 
 def test_without_a_counterexample_no_trace_is_written(capsys, tmp_path):
@@ -164,7 +164,7 @@ def test_list_names_every_reading_with_its_default(capsys):
     ("size", "expected"),
     [("500", 500), ("1K", 2**10), ("1.5k", 1536), ("2G", 2**31), ("3MiB", 3 * 2**20), ("1TB", 2**40)],
 )
-def test_sizes(size, expected):
+def test_memory_sizes_are_parsed(size, expected):
     from precede.checker.cli.options import Size
 
     assert Size().convert(size, None, None) == expected
@@ -215,7 +215,7 @@ def test_a_full_disk_is_one_line():
 def test_an_unexpected_bug_is_short_and_tells_how_to_see_more(capsys, monkeypatch):
     monkeypatch.delenv("PRECEDE_DEBUG", raising=False)
     monkeypatch.setattr("precede.checker.loading.load_model", lambda *_: 1 / 0)
-    code, line = error_of(capsys, "check", "ks")
+    code, line = run_for_error(capsys, "check", "ks")
     assert code == 70 and "ZeroDivisionError" in line and "PRECEDE_DEBUG=1" in line
 
 
@@ -224,10 +224,10 @@ def test_an_interrupt_outside_the_search_is_one_line(capsys, monkeypatch):
         raise KeyboardInterrupt
 
     monkeypatch.setattr("precede.checker.loading.load_model", interrupted)
-    code, line = error_of(capsys, "check", "ks")
+    code, line = run_for_error(capsys, "check", "ks")
     assert (code, line) == (130, "precede: interrupted\n")
 
 
 def test_control_characters_of_a_name_do_not_reach_the_terminal(capsys):
-    _, line = error_of(capsys, "check", "ks", "--json", "no-folder\x07\u202e/x.json")
+    _, line = run_for_error(capsys, "check", "ks", "--json", "no-folder\x07\u202e/x.json")
     assert "no-folder\\x07\\u202e/x.json" in line

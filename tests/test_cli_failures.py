@@ -15,12 +15,12 @@ import pytest
 
 from precede.checker import demo
 from precede.checker.analyses import benchmark
-from precede.checker.answer import Answer
+from precede.checker.answer import CheckOutcome
 from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem
 from precede.checker.stop_reason import INTERRUPTED
 
-BROKEN = ("check", "rst", "--sends", "2", "--reading", "RST-1b")
+VIOLATING_CHECK = ("check", "rst", "--sends", "2", "--reading", "RST-1b")
 MODEL = """
 from dataclasses import dataclass
 from precede.models import Model, Packet, Step
@@ -67,21 +67,23 @@ def full_disk(*_):
 def test_a_trace_that_cannot_be_written_leaves_the_result_and_the_json(capsys, tmp_path, monkeypatch):
     monkeypatch.setattr("precede.checker.trace.write_trace", full_disk)
     found = tmp_path / "found.json"
-    assert run([*BROKEN, "--trace", str(tmp_path / "t.json"), "--json", str(found)]) == 153
+    assert run([*VIOLATING_CHECK, "--trace", str(tmp_path / "t.json"), "--json", str(found)]) == 153
     out, err = capsys.readouterr()
     assert "violated: CausalOrder" in out and "Still in transit" in out
     assert err == "precede: x: cannot be written: No space left on device\n"
     assert json.loads(found.read_text())["verdict"] == "violated"
 
 
-def test_a_broken_pipe_takes_neither_the_trace_nor_the_json_with_it(tmp_path):
-    command = f"{sys.executable} -m precede.checker.cli {' '.join(BROKEN)} --trace t.json --json found.json | true"
+def test_trace_and_json_are_written_despite_a_broken_pipe(tmp_path):
+    command = (
+        f"{sys.executable} -m precede.checker.cli {' '.join(VIOLATING_CHECK)} --trace t.json --json found.json | true"
+    )
     done = subprocess.run(["bash", "-c", command], cwd=tmp_path, capture_output=True, text=True)
     assert done.stderr == ""
     assert {path.name for path in tmp_path.iterdir()} == {"t.json", "found.json"}
 
 
-def test_a_size_that_is_none_does_not_take_the_verdict_with_it(capsys, mine):
+def test_the_verdict_is_printed_despite_an_invalid_packet_size(capsys, mine):
     assert run(["check", f"{mine}:Sized", "--sends", "2"]) == 75
     out, err = capsys.readouterr()
     assert "violated: CausalOrder" in out and "Sized.control_units returned 'many'" in err
@@ -94,7 +96,7 @@ def test_what_user_code_prints_is_never_part_of_the_json(capsys, mine):
     assert {"loaded", "sent", "judged"} <= set(err.split())
 
 
-def test_a_model_that_never_sends_is_not_passed_over(capsys, mine):
+def test_a_model_that_never_sends_is_incomplete(capsys, mine):
     assert run(["check", f"{mine}:Forgetful", "--sends", "1"]) == 3
     assert "incomplete: nothing was judged: no message was ever sent" in capsys.readouterr().out
 
@@ -127,7 +129,7 @@ def test_a_closed_stream_is_no_bug(closed, arguments, code):
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
-def test_a_request_to_terminate_ends_like_an_interrupt(number):
+def test_sigterm_and_sighup_act_like_ctrl_c(number):
     code = (
         "import os, signal, precede.checker.cli as c, precede.checker.loading as l\n"
         f"signal.signal({int(number)}, signal.SIG_DFL)\n"  # nohup has it ignored
@@ -139,7 +141,7 @@ def test_a_request_to_terminate_ends_like_an_interrupt(number):
 
 
 @dataclass
-class Stopped:
+class InterruptedResult:
     stopped: str | None = INTERRUPTED
     verdict: str = "incomplete"
     distinct_states: int | None = 5
@@ -148,14 +150,18 @@ class Stopped:
 
 @pytest.mark.parametrize("tool", ["answer", "run_tlc"])
 def test_an_interrupt_ends_the_whole_demonstration(capsys, tmp_path, monkeypatch, tool):
-    monkeypatch.setattr(demo, tool, lambda *_, **__: Answer(None, Stopped()) if tool == "answer" else Stopped())
+    monkeypatch.setattr(
+        demo,
+        tool,
+        lambda *_, **__: CheckOutcome(None, InterruptedResult()) if tool == "answer" else InterruptedResult(),
+    )
     monkeypatch.setattr(demo, "MODELS", ("rst",))
     assert run(["demo", "--into", str(tmp_path)]) == 130
     assert capsys.readouterr().err.strip() == "precede: interrupted"
 
 
 def test_an_interrupt_of_tlc_ends_the_benchmark_and_keeps_what_was_measured(capsys, tmp_path, monkeypatch):
-    monkeypatch.setattr("precede.checker.tlc.run_tlc", lambda *_, **__: Stopped())
+    monkeypatch.setattr("precede.checker.tlc.run_tlc", lambda *_, **__: InterruptedResult())
     measured = benchmark.Measurement("rst", "precede", 1906, 3273, 1.0, 200_000_000, 100.0)
     monkeypatch.setattr(benchmark, "measure_precede", lambda *_: measured)
     found = tmp_path / "found.json"

@@ -10,11 +10,11 @@ from precede.checker.cli import cli, run
 from precede.checker.cli.help_pages import COMMAND_GROUPS, OPTION_GROUPS
 from precede.models.catalog import CLASSES
 
-MEASURED = re.compile(r'"\w*(seconds|memory|factor)\w*": [\d.e-]+|"explanation": .*')
+VOLATILE_FIELDS = re.compile(r'"\w*(seconds|memory|factor)\w*": [\d.e-]+|"explanation": .*')
 """JSON fields that differ between runs: measurements, and which shortest counterexample Z3 picks."""
 
 
-def said(line, capsys):
+def run_and_capture(line, capsys):
     code = run(line.split())
     return code, capsys.readouterr().out
 
@@ -31,10 +31,10 @@ def said(line, capsys):
         ("claims --findings", "findings", "", 0),
     ],
 )
-def test_a_mode_answers_as_its_hidden_command(mode, command, rest, code, capsys):
-    new, old = said(f"{mode} {rest}", capsys), said(f"{command} {rest}", capsys)
+def test_a_mode_prints_the_same_as_its_hidden_command(mode, command, rest, code, capsys):
+    new, old = run_and_capture(f"{mode} {rest}", capsys), run_and_capture(f"{command} {rest}", capsys)
     assert new[0] == old[0] == code
-    assert MEASURED.sub("", new[1]) == MEASURED.sub("", old[1]) != ""
+    assert VOLATILE_FIELDS.sub("", new[1]) == VOLATILE_FIELDS.sub("", old[1]) != ""
 
 
 @pytest.mark.parametrize(
@@ -51,14 +51,14 @@ def test_a_mode_answers_as_its_hidden_command(mode, command, rest, code, capsys)
         ("claims -o page.md", "--output needs --findings"),
     ],
 )
-def test_no_option_is_ignored(line, reason, capsys):
+def test_an_option_that_does_not_fit_the_mode_is_refused(line, reason, capsys):
     assert run(line.split()) == 2
     (error,) = capsys.readouterr().err.splitlines()
     assert reason in error
 
 
 def test_prove_accepts_every_channel_that_the_function_accepts(capsys):
-    code, out = said("prove synchronous --channel rendezvous --sends 2 --seeds 1 --json -", capsys)
+    code, out = run_and_capture("prove synchronous --channel rendezvous --sends 2 --seeds 1 --json -", capsys)
     assert (code, json.loads(out)["verdict"]) == (0, "proved")
 
 
@@ -66,29 +66,31 @@ def test_the_help_of_check_lists_every_option_in_one_group(capsys):
     grouped = " ".join(OPTION_GROUPS.values()).split()
     flags = [each.opts[-1] for each in cli.commands["check"].params if each.name != "model"]
     assert sorted(grouped) == sorted([*flags, "--help"])
-    _, sections = said("check --help", capsys)[1].split("Model and properties:")
+    _, sections = run_and_capture("check --help", capsys)[1].split("Model and properties:")
     assert re.findall(r"^  (?:-\w, )?(--[a-z-]+)", sections, re.MULTILINE) == grouped
 
 
 def test_claims_and_readings_are_decided_together(capsys):
-    claims, readings, both = (said(f"claims --list {flag}", capsys)[1] for flag in ("", "--readings", "--all"))
+    claims, readings, both = (
+        run_and_capture(f"claims --list {flag}", capsys)[1] for flag in ("", "--readings", "--all")
+    )
     assert both.count("\n") == claims.count("\n") + readings.count("\n") > 600
-    document = json.loads(said("claims RST-1b C-KS-V2 --quick --json -", capsys)[1])
+    document = json.loads(run_and_capture("claims RST-1b C-KS-V2 --quick --json -", capsys)[1])
     assert {row["id"] for row in document["rows"]} >= {"RST-1b", "C-KS-V2"}
 
 
 def test_the_help_lists_every_visible_command_in_one_group(capsys):
     grouped = [name for commands in COMMAND_GROUPS.values() for name in commands]
     assert sorted(grouped) == sorted(name for name, command in cli.commands.items() if not command.hidden)
-    assert re.findall(r"^  ([a-z]+)  +[A-Z]", said("--help", capsys)[1], re.MULTILINE) == grouped
+    assert re.findall(r"^  ([a-z]+)  +[A-Z]", run_and_capture("--help", capsys)[1], re.MULTILINE) == grouped
 
 
 def test_the_list_has_one_line_for_each_model(capsys):
-    assert [line.split()[0] for line in said("list", capsys)[1].splitlines()] == list(CLASSES)
+    assert [line.split()[0] for line in run_and_capture("list", capsys)[1].splitlines()] == list(CLASSES)
 
 
 def test_tables_need_verbose_but_steps_that_never_ran_are_always_named(capsys):
-    short, long = (said(f"check ks --sends 1 {flag}", capsys)[1] for flag in ("", "--verbose"))
+    short, long = (run_and_capture(f"check ks --sends 1 {flag}", capsys)[1] for flag in ("", "--verbose"))
     assert "peak memory" in long and "SND(1)" in long and "peak memory" not in short and "SND(1)" not in short
     assert "never executed: RCV(4) first test" in short
 

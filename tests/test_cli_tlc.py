@@ -55,7 +55,7 @@ def test_random_walks_are_evidence_and_a_violation_is_executed_by_the_python_mod
 
 @pytest.mark.sweep
 @needs_java
-def test_with_symmetry_the_sets_are_compared_under_all_names(capsys):
+def test_with_symmetry_state_sets_are_compared_up_to_renaming(capsys):
     assert run(["tlc", "rst", "--sends", "2", "--symmetry", "--states", "--coverage"]) == 0
     out = capsys.readouterr().out
     assert "of states that differ in the names of processes only, TLC keeps and counts one" in out
@@ -65,7 +65,7 @@ def test_with_symmetry_the_sets_are_compared_under_all_names(capsys):
 
 @pytest.mark.sweep
 @needs_java
-def test_temporal_formulas_are_judged_with_what_they_are_about(capsys, tmp_path):
+def test_temporal_formulas_are_checked_with_their_related_properties(capsys, tmp_path):
     trace = str(tmp_path / "tlc.json")
     asked = ("--sends", "2", "--reading", "RST-1c", "--property", "Delivery", "--temporal")
     assert run(["tlc", "rst", *asked, "--trace", trace]) == 12
@@ -92,14 +92,14 @@ def test_a_counterexample_that_the_python_model_does_not_have_is_a_disagreement(
         ("no TLA+ counterpart", ("tlc", "rst", "--property", "{folder}/mine.py:fine")),
     ],
 )
-def test_what_has_no_specification_is_refused(capsys, tmp_path, hint, arguments):
+def test_scenarios_and_python_properties_are_refused(capsys, tmp_path, hint, arguments):
     (tmp_path / "s.txt").write_text("processes 2\nm: 1 -> 2\n")
     (tmp_path / "mine.py").write_text("def fine(state):\n    return True\n")
     assert run([argument.format(folder=tmp_path) for argument in arguments]) == 2
     assert hint in capsys.readouterr().err
 
 
-def test_without_java_tlc_is_one_line(capsys, without_java):
+def test_missing_java_is_a_one_line_error(capsys, without_java):
     assert run(["tlc", "rst", "--sends", "1"]) == 153
     out, err = capsys.readouterr()
     assert out == "" and err.startswith("precede: no Java was found") and err.count("\n") == 1

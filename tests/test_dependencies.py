@@ -12,7 +12,7 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from precede.checker.building.occasions import lines_of_log
+from precede.checker.building.occasions import format_sample_log
 
 ROOT = Path(__file__).parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
@@ -73,7 +73,7 @@ def install_and_use(folder, pins=()):
     print(output(python, "--version", cwd=folder), output(python, "-m", "pip", "freeze", cwd=folder))
     assert output(python, "-c", COMPILE, cwd=folder) == "5\n"
     assert output(python, "-c", DIGESTS, cwd=folder) == digests != ""
-    (folder / "log").write_text("".join(lines_of_log()))
+    (folder / "log").write_text("".join(format_sample_log()))
     for command, code in COMMANDS.items():
         output(python, "-m", "precede", *command.split(), cwd=folder, code=code)
     for engine in ("auto", "spark"):

@@ -46,7 +46,7 @@ def fine(state):
     end("fine")
     return True
 """
-LOOP = "while True: pass"
+INFINITE_LOOP = "while True: pass"
 
 
 @pytest.fixture
@@ -63,7 +63,7 @@ def ending(tmp_path, monkeypatch):
     return make
 
 
-def started(*arguments):
+def start_command(*arguments):
     command = [sys.executable, "-m", "precede.checker.cli", *arguments]
     return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
@@ -71,7 +71,7 @@ def started(*arguments):
 @pytest.mark.parametrize("engine", ["histories", "states"])
 @pytest.mark.parametrize("where", ["start", "send", "receive"])
 @pytest.mark.parametrize("error", ["GeneratorExit", "SystemExit(0)", "KeyboardInterrupt", "BaseException('own')"])
-def test_what_a_model_raises_is_one_line(ending, capsys, engine, where, error):
+def test_any_exception_of_a_model_is_a_one_line_error(ending, capsys, engine, where, error):
     model = ending(where, f"raise {error}")
     before = signal.signal(signal.SIGINT, lambda *_: None)  # as at the command line
     try:
@@ -114,7 +114,7 @@ def test_a_value_that_raises_generator_exit_is_one_line_or_has_no_text(tmp_path,
     assert capsys.readouterr().err.count("\n") == (code == 75)
 
 
-def test_an_error_in_one_of_two_compared_models_is_told_as_its_own(ending, capsys):
+def test_compare_blames_an_error_on_the_model_that_raised_it(ending, capsys):
     assert run(["compare", ending("receive", "1 / 0"), "rst", "--sends", "1"]) == 75
     err = capsys.readouterr().err
     assert err.startswith("precede: Mine.receive raised ZeroDivisionError") and err.count("raised") == 1
@@ -131,14 +131,14 @@ def test_an_error_in_one_of_two_compared_models_is_told_as_its_own(ending, capsy
 )
 def test_a_model_that_ends_python_does_not_decide_the_exit_code(ending, where, how, says):
     model = ending(where, how)
-    command = started("check", model, "--sends", "1", "--property", model.replace("Mine", "fine"))
+    command = start_command("check", model, "--sends", "1", "--property", model.replace("Mine", "fine"))
     out, err = command.communicate(timeout=60)
     assert (command.returncode, out) == (75, "")
     assert err.count("\n") == 1 and f"Python ended with {says} before the command was done" in err
 
 
-def test_a_model_that_returns_decides_it_as_always(ending):
-    command = started("check", ending("nowhere", ""), "--sends", "1")
+def test_a_model_that_returns_gets_the_normal_exit_code(ending):
+    command = start_command("check", ending("nowhere", ""), "--sends", "1")
     assert "holds" in command.communicate(timeout=60)[0]
     assert command.returncode == 0
 
@@ -146,7 +146,9 @@ def test_a_model_that_returns_decides_it_as_always(ending):
 @pytest.mark.parametrize(("where", "number"), [("start", signal.SIGTERM), ("receive", signal.SIGINT)])
 def test_one_signal_ends_a_model_that_never_returns(ending, tmp_path, where, number):
     there = tmp_path / "there"
-    command = started("check", ending(where, f"open({str(there)!r}, 'w').close()\n{LOOP}"), "--sends", "1")
+    command = start_command(
+        "check", ending(where, f"open({str(there)!r}, 'w').close()\n{INFINITE_LOOP}"), "--sends", "1"
+    )
     _wait_for(there)
     command.send_signal(number)
     out, err = command.communicate(timeout=20)
@@ -158,11 +160,11 @@ def test_one_signal_ends_a_model_that_never_returns(ending, tmp_path, where, num
 
 @pytest.mark.parametrize("engine", ["histories", "states"])
 def test_the_time_limit_ends_a_model_that_never_starts(ending, capsys, engine):
-    assert run(["check", ending("start", LOOP), "--engine", engine, "--time-limit", "0.1"]) == 75
+    assert run(["check", ending("start", INFINITE_LOOP), "--engine", engine, "--time-limit", "0.1"]) == 75
     assert capsys.readouterr().err.endswith(":Mine: start does not return\n")
 
 
-IMPATIENT = """
+SHORT_GRACE_SCRIPT = """
 from precede.checker.cli import main, supervisor
 supervisor.PING_TIMEOUT = supervisor.PING_TIMEOUT_AFTER_LIMIT = 0.5
 main()
@@ -175,7 +177,7 @@ def test_native_code_that_never_returns_is_ended_with_the_command(ending, tmp_pa
     there = tmp_path / "there"
     model = ending("receive", f"import itertools; open({str(there)!r}, 'w').close(); max(itertools.repeat(0))")
     limit = ["--time-limit", "2"] if way == "time limit" else []
-    command = [sys.executable, "-c", IMPATIENT, "check", model, "--sends", "1", *limit]
+    command = [sys.executable, "-c", SHORT_GRACE_SCRIPT, "check", model, "--sends", "1", *limit]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     _wait_for(there)
     if way == "signal":
@@ -184,16 +186,18 @@ def test_native_code_that_never_returns_is_ended_with_the_command(ending, tmp_pa
     assert process.returncode == 75
 
 
-def test_nothing_goes_on_after_the_command_is_killed(ending, tmp_path):
+def test_no_child_process_survives_a_killed_command(ending, tmp_path):
     there = tmp_path / "there"
-    command = started("check", ending("start", f"open({str(there)!r}, 'w').write(str(os.getpid()))\n{LOOP}"))
+    command = start_command(
+        "check", ending("start", f"open({str(there)!r}, 'w').write(str(os.getpid()))\n{INFINITE_LOOP}")
+    )
     _wait_for(there)
     command.kill()
     assert command.wait(timeout=20) == -signal.SIGKILL
     deadline = time.monotonic() + 10
-    while _runs(int(there.read_text())) and time.monotonic() < deadline:
+    while _is_running(int(there.read_text())) and time.monotonic() < deadline:
         time.sleep(0.05)
-    assert not _runs(int(there.read_text()))
+    assert not _is_running(int(there.read_text()))
 
 
 def _wait_for(path):
@@ -203,7 +207,7 @@ def _wait_for(path):
     time.sleep(0.1)
 
 
-def _runs(process):
+def _is_running(process):
     try:
         os.kill(process, 0)
     except ProcessLookupError:

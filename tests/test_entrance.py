@@ -54,7 +54,7 @@ def test_a_failed_assertion_shows_the_counterexample():
         assert result.holds, result
 
 
-def test_a_class_of_a_function_is_explored_with_a_second_process():
+def test_a_locally_defined_class_works_with_a_helper_process():
     class Local(NamedTuple):
         received: int
 
@@ -113,7 +113,7 @@ def test_z3_and_directed_search_find_the_same_violation(mode):
     assert len(result.trace.steps) == 4 and "Here CausalOrder is violated" in result
 
 
-def test_sizes_are_measured_and_nothing_holds():
+def test_measuring_sizes_gives_no_verdict_of_holds():
     result = check("rst", sends=2, sizes=True)
     assert (result.packets["units"]["largest"], result.holds) == (9, False)
 
@@ -157,7 +157,7 @@ PENDING = SimpleQueue()  # the test for hidden state would refill a list, and so
 
 
 @contextmanager
-def handled(number, handler):
+def pending_signal(number, handler):
     before = signal.signal(number, handler)
     PENDING.put(number)
     try:
@@ -172,13 +172,13 @@ def handled(number, handler):
     "mode", [{}, {"engine": "states"}, {"search": "directed"}, {"sizes": True}, {"silence": 1}], ids=str
 )
 def test_ctrl_c_reaches_the_caller(mode):
-    with handled(signal.SIGINT, signal.default_int_handler), pytest.raises(KeyboardInterrupt):
+    with pending_signal(signal.SIGINT, signal.default_int_handler), pytest.raises(KeyboardInterrupt):
         check(Signalling(), sends=2, **mode)
 
 
 def test_the_callers_handler_gets_sigterm_after_the_search_has_stopped():
     heard = []
-    with handled(signal.SIGTERM, lambda number, frame: heard.append(number)):
+    with pending_signal(signal.SIGTERM, lambda number, frame: heard.append(number)):
         result = check(Signalling(), sends=3, property="Integrity")
     assert (heard, result.verdict, result.stopped) == ([signal.SIGTERM], "incomplete", "interrupted")
 
@@ -186,7 +186,7 @@ def test_the_callers_handler_gets_sigterm_after_the_search_has_stopped():
 def test_an_ignored_signal_and_the_callers_alarm_are_left_alone():
     before = signal.setitimer(signal.ITIMER_REAL, 10_000)
     try:
-        with handled(signal.SIGINT, signal.SIG_IGN):
+        with pending_signal(signal.SIGINT, signal.SIG_IGN):
             assert check(Signalling(), sends=2, property="Integrity", time_limit=1000).holds
         assert signal.getitimer(signal.ITIMER_REAL)[0] > 2000
     finally:

@@ -12,7 +12,7 @@ from precede.checker.analyses import benchmark, growth
 from precede.checker.bounds import Bounds
 from precede.checker.cli import run
 
-ANSWER = {"verdict": "holds", "stopped": None, "complete": True, "local_states": 5, "pairs": 6,
+DEFAULT_RESULT = {"verdict": "holds", "stopped": None, "complete": True, "local_states": 5, "pairs": 6,
           "distinct_states": 7, "transitions": 8}  # fmt: skip
 
 
@@ -24,10 +24,10 @@ def answers(monkeypatch):
     def run_child(command, complete=True):
         asked.append(command)
         engine = command[command.index("--engine") + 1] + (" by symmetry" if "--symmetry" in command else "")
-        answer = given.get(engine, ANSWER)
+        answer = given.get(engine, DEFAULT_RESULT)
         if isinstance(answer, Exception):
             raise answer
-        return benchmark.Child(answer, 1.0, 2**20)
+        return benchmark.ChildResult(answer, 1.0, 2**20)
 
     monkeypatch.setattr(growth, "run_child", run_child)
     return given, asked
@@ -46,7 +46,7 @@ def test_an_engine_that_does_not_apply_says_so_in_its_row(capsys, answers):
     assert "histories, not applicable with 1 send: --engine histories does not apply" in capsys.readouterr().out
 
 
-def test_an_engine_that_fails_takes_no_other_with_it(capsys, answers):
+def test_a_failing_engine_does_not_affect_the_others(capsys, answers):
     answers[0]["histories"] = benchmark.ChildFailed(
         "Mine.receive raised KeyError - this call may not occur in any real run", 75
     )
@@ -54,7 +54,7 @@ def test_an_engine_that_fails_takes_no_other_with_it(capsys, answers):
     assert found == [(1, "histories", "failed"), (1, "states", "holds")]
 
 
-def test_where_no_engine_has_an_answer_there_is_one_line(capsys, answers):
+def test_failure_of_all_engines_is_a_one_line_error(capsys, answers):
     for engine in ("histories", "histories by symmetry", "states"):
         answers[0][engine] = benchmark.ChildFailed("Mine.start raised KeyError: 1", 75)
     assert run(["growth", "rst", "--sends", "3"]) == 75
@@ -62,7 +62,7 @@ def test_where_no_engine_has_an_answer_there_is_one_line(capsys, answers):
 
 
 def test_a_property_left_undecided_does_not_end_the_series(capsys, answers):
-    answers[0]["histories"] = ANSWER | {"verdict": "incomplete", "complete": False}
+    answers[0]["histories"] = DEFAULT_RESULT | {"verdict": "incomplete", "complete": False}
     found = rows(capsys, "rst", "--sends", "2", "--engine", "histories")
     assert found == [(1, "histories", "incomplete"), (2, "histories", "incomplete")]
 
@@ -70,7 +70,7 @@ def test_a_property_left_undecided_does_not_end_the_series(capsys, answers):
 @pytest.mark.parametrize(("model", "dests", "channel"), [
     ("bss", "broadcast", "unordered"), ("gk", "multicast", "fifo"), ("synchronous", "unicast", "rendezvous"),
 ])  # fmt: skip
-def test_the_question_is_the_one_that_the_model_is_made_for(answers, model, dests, channel):
+def test_growth_uses_the_destinations_and_channel_of_the_model(answers, model, dests, channel):
     assert run(["growth", model, "--sends", "1", "--engine", "states"]) == 0
     (command,) = answers[1]
     assert command[command.index("--dests") + 1] == dests
@@ -78,22 +78,22 @@ def test_the_question_is_the_one_that_the_model_is_made_for(answers, model, dest
 
 
 def test_a_run_that_compiled_kernels_is_measured_again(monkeypatch):
-    compiled, measured = iter([{"a"}, {"a", "b"}]), iter([benchmark.Child({"complete": True}, 150.0, 1),
-                                                         benchmark.Child({"complete": True}, 0.5, 1)])  # fmt: skip
-    monkeypatch.setattr("precede.checker.engine.compiled.kept_kernels", lambda: next(compiled))
-    monkeypatch.setattr(benchmark, "_run", lambda command: next(measured))
+    compiled, measured = iter([{"a"}, {"a", "b"}]), iter([benchmark.ChildResult({"complete": True}, 150.0, 1),
+                                                         benchmark.ChildResult({"complete": True}, 0.5, 1)])  # fmt: skip
+    monkeypatch.setattr("precede.checker.engine.compiled.list_cached_kernels", lambda: next(compiled))
+    monkeypatch.setattr(benchmark, "_run_timed", lambda command: next(measured))
     assert benchmark.run_child(["check"]).seconds == 0.5
 
 
 def test_a_model_that_violates_something_cannot_be_benchmarked(monkeypatch, capsys):
-    violated = benchmark.Child(ANSWER | {"verdict": "violated", "model": "null"}, 1.0, 1)
-    monkeypatch.setattr(benchmark, "_run", lambda command: violated)
+    violated = benchmark.ChildResult(DEFAULT_RESULT | {"verdict": "violated", "model": "null"}, 1.0, 1)
+    monkeypatch.setattr(benchmark, "_run_timed", lambda command: violated)
     assert run(["bench", "null", "--sends", "2"]) == 2
     assert "null violates a property within this bound" in capsys.readouterr().err
 
 
-def test_the_error_of_a_measured_process_is_its_own_line():
-    command = growth.check_command("gk", (), Bounds(sends=1, channel="rendezvous"), "histories", 9)
+def test_the_error_message_of_a_measured_process_is_passed_on():
+    command = growth.build_check_command("gk", (), Bounds(sends=1, channel="rendezvous"), "histories", 9)
     with pytest.raises(benchmark.ChildFailed, match=r"^--engine histories does not apply: a rendezvous") as caught:
         benchmark.run_child(command)
     assert caught.value.exit_code == 2
@@ -101,7 +101,7 @@ def test_the_error_of_a_measured_process_is_its_own_line():
         benchmark.run_child([sys.executable, "-c", "raise SystemExit(7)"])
 
 
-def test_the_benchmark_asks_the_question_that_its_models_are_made_for(monkeypatch, capsys):
+def test_the_benchmark_uses_bounds_that_suit_all_its_models(monkeypatch, capsys):
     asked = []
 
     def measured(model, bounds, *_):

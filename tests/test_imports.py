@@ -16,7 +16,7 @@ MODULES = {
 }
 
 
-def imported_by(path):
+def find_imports(path):
     """Yield the modules that a file imports: at its top, inside functions, and for types only."""
     package = ["precede", *path.parent.relative_to(ROOT).parts]
     for node in ast.walk(ast.parse(path.read_text())):
@@ -29,44 +29,46 @@ def imported_by(path):
 
 
 @cache
-def imports():
-    pairs = {(name, other) for name, path in MODULES.items() for other in imported_by(path)}
+def import_edges():
+    pairs = {(name, other) for name, path in MODULES.items() for other in find_imports(path)}
     return sorted((name, other) for name, other in pairs if other.startswith("precede.") and other != name)
 
 
-def room_of(module):
+def package_of(module):
     return module.split(".")[2]
 
 
 @cache
-def rooms():
+def package_order():
     """Return the packages in the order of the manual's table."""
     section = (ROOT / "checker/README.md").read_text().split("## Rooms\n")[1].split("\n## ")[0]
     cells = [line.split("|")[1] for line in section.splitlines() if line.startswith("| `")]
     return re.findall(r"`(\w+)(?:\.py|/)`", " ".join(cells))
 
 
-def test_the_manual_lists_every_room_once():
-    assert sorted(rooms()) == sorted({room_of(name) for name in MODULES if name.startswith(CHECKER)})
+def test_the_manual_lists_every_package_once():
+    assert sorted(package_order()) == sorted({package_of(name) for name in MODULES if name.startswith(CHECKER)})
 
 
-def test_a_room_imports_only_rooms_before_it():
-    inside = [(name, other) for name, other in imports() if name.startswith(CHECKER) and other.startswith(CHECKER)]
+def test_a_package_imports_only_earlier_packages():
+    inside = [(name, other) for name, other in import_edges() if name.startswith(CHECKER) and other.startswith(CHECKER)]
     assert len(inside) > 1000
-    assert [(a, b) for a, b in inside if rooms().index(room_of(b)) > rooms().index(room_of(a))] == []
+    assert [
+        (a, b) for a, b in inside if package_order().index(package_of(b)) > package_order().index(package_of(a))
+    ] == []
 
 
-def test_no_files_import_each_other_in_a_circle():
-    groups = networkx.strongly_connected_components(networkx.DiGraph(imports()))
+def test_there_are_no_import_cycles():
+    groups = networkx.strongly_connected_components(networkx.DiGraph(import_edges()))
     assert [group for group in groups if len(group) > 1] == []
 
 
 def test_no_source_imports_a_module_by_its_old_name():
-    assert [(name, other) for name, other in imports() if other not in MODULES] == []
+    assert [(name, other) for name, other in import_edges() if other not in MODULES] == []
 
 
 def test_models_and_proofs_never_import_the_checker():
-    used = {(name.split(".")[1], other.split(".")[1]) for name, other in imports()}
+    used = {(name.split(".")[1], other.split(".")[1]) for name, other in import_edges()}
     assert {(a, b) for a, b in used if a != b} - {("proofs", "models")} == {
         ("checker", "models"),
         ("checker", "proofs"),
@@ -74,7 +76,7 @@ def test_models_and_proofs_never_import_the_checker():
 
 
 def test_the_checker_reaches_the_proofs_in_few_places():
-    users = {name for name, other in imports() if name.startswith(CHECKER) and other.startswith("precede.proofs")}
+    users = {name for name, other in import_edges() if name.startswith(CHECKER) and other.startswith("precede.proofs")}
     allowed = ("symbolic.", "verdicts.solving", "verdicts.keeping")
     assert [name for name in users if not name.removeprefix(CHECKER).startswith(allowed)] == []
 
@@ -86,12 +88,12 @@ LOADER = {
 
 
 def test_only_the_kernel_builder_goes_past_the_interface_of_the_native_loader():
-    used = {other for name, other in imports() if name not in LOADER and not name.startswith(f"{CHECKER}building")}
+    used = {other for name, other in import_edges() if name not in LOADER and not name.startswith(f"{CHECKER}building")}
     assert used & LOADER == {f"{CHECKER}engine.compiled"}
 
 
 def test_the_native_loader_imports_only_the_foundation():
-    used = {other for name, other in imports() if name in LOADER} - LOADER
+    used = {other for name, other in import_edges() if name in LOADER} - LOADER
     assert used <= {CHECKER + name for name in ("errors", "files", "portable", "clock", "hooks")}
 
 

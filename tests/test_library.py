@@ -15,7 +15,7 @@ import pytest
 from precede import check, prove
 from precede.checker.cli import cli
 from precede.checker.files import write_text
-from precede.checker.loading.user_code import prints_to_stderr
+from precede.checker.loading.user_code import redirect_stdout_to_stderr
 
 CHECKER = Path(__file__).parent.parent / "checker"
 PROGRAMS = ("cli/", "building/", "demo.py", "entrance/__main__.py", "programs/examples/", "/readers/matching.py")
@@ -103,7 +103,7 @@ def test_calls_from_threads_answer_as_calls_in_turn(function, options):
 
 def test_only_the_thread_that_calls_a_model_prints_to_standard_error(capsys):
     other = threading.Thread(target=print, args=["caller"])
-    with prints_to_stderr(), prints_to_stderr():
+    with redirect_stdout_to_stderr(), redirect_stdout_to_stderr():
         print("model")
         other.start()
         other.join()

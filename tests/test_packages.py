@@ -30,7 +30,7 @@ COMMANDS = {
 }
 
 
-def output(*command, cwd=ROOT, code=0):
+def run_command(*command, cwd=ROOT, code=0):
     ended = subprocess.run(command, cwd=cwd, capture_output=True, text=True)
     assert ended.returncode == code, f"{command}: {ended.stdout}{ended.stderr}"
     return ended.stdout
@@ -38,7 +38,7 @@ def output(*command, cwd=ROOT, code=0):
 
 @pytest.fixture(scope="module")
 def tracked():
-    return {name for name in output("git", "ls-files", "-z").split("\0") if (ROOT / name).is_file()}
+    return {name for name in run_command("git", "ls-files", "-z").split("\0") if (ROOT / name).is_file()}
 
 
 @pytest.fixture(scope="module")
@@ -49,10 +49,10 @@ def built(tracked, tmp_path_factory):
         (source / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, source / name)
     for words in ("init", "add -f .", "-c user.name=test -c user.email=test@localhost commit -m test"):
-        output("git", *words.split(), cwd=source)
+        run_command("git", *words.split(), cwd=source)
     (source / "models/__pycache__").mkdir()
     (source / "models/__pycache__/ks.pyc").touch()
-    output(sys.executable, "-m", "build", cwd=source)
+    run_command(sys.executable, "-m", "build", cwd=source)
     (wheel,), (sdist,) = source.glob("dist/*.whl"), source.glob("dist/*.tar.gz")
     return {"wheel": wheel, "sdist": sdist, "git": f"git+{source.as_uri()}", "editable": f"--editable={source}"}
 
@@ -77,7 +77,9 @@ def install(package, folder):
     home, empty = folder / "environment", folder / "empty"
     venv.create(home)
     empty.mkdir()
-    output(sys.executable, "-m", "pip", "--python", home / "bin/python", "install", "--no-deps", package, cwd=empty)
+    run_command(
+        sys.executable, "-m", "pip", "--python", home / "bin/python", "install", "--no-deps", package, cwd=empty
+    )
     Path(sysconfig.get_path("purelib", "venv", {"base": home}), "z.pth").write_text(
         str(Path(numpy.__file__).parents[1])
     )
@@ -101,16 +103,16 @@ from precede import chek
 def test_mypy_finds_the_mistakes_in_a_users_file(kind, built, tmp_path):
     home, empty = install(built[kind], tmp_path)
     (empty / "mine.py").write_text(USER_FILE)
-    errors = output(sys.executable, "-m", "mypy", "--strict", "--python-executable", home / "bin/python", "mine.py",
+    errors = run_command(sys.executable, "-m", "mypy", "--strict", "--python-executable", home / "bin/python", "mine.py",
                     cwd=empty, code=1)  # fmt: skip
     assert re.findall(r"^(\S+): error", errors, re.MULTILINE) == [f"mine.py:{line}" for line in range(4, 10)], errors
-    output(home / "bin/precede", "check", "ks", "--sends", "2", cwd=empty)
+    run_command(home / "bin/precede", "check", "ks", "--sends", "2", cwd=empty)
 
 
 @pytest.mark.parametrize("kind", ["wheel", "sdist", "git"])
 def test_the_main_commands_run_in_an_empty_folder(kind, built, tmp_path):
     home, empty = install(built[kind], tmp_path)
     python = home / "bin/python"
-    assert output(python, "-c", "import precede.checker as c; print(c.__file__)", cwd=empty).startswith(str(home))
+    assert run_command(python, "-c", "import precede.checker as c; print(c.__file__)", cwd=empty).startswith(str(home))
     for command, code in COMMANDS.items():
-        output(home / "bin/precede", *command.split(), cwd=empty, code=code)
+        run_command(home / "bin/precede", *command.split(), cwd=empty, code=code)

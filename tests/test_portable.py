@@ -12,7 +12,7 @@ import pytest
 
 from precede.checker import portable
 
-WITHOUT = """
+COMMON_PATCH = """
 import os, signal, sys, subprocess
 def remove(module, names):
     for name in names.split():
@@ -20,7 +20,7 @@ def remove(module, names):
 remove(os, "sched_getaffinity sched_setaffinity")
 remove(signal, "sigwaitinfo sigtimedwait")
 """
-SYSTEMS = {
+SYSTEM_PATCHES = {
     "macOS": """
 import resource
 def refuse(*arguments):
@@ -41,7 +41,7 @@ COMMANDS = [
     (["check", "mine.py:Mine", "--trace", "run.json"], "violated: CausalOrder"),
     (["audit", LOG], "no violation in the 16 deliveries"),
 ]
-MORE = [
+SLOW_COMMANDS = [
     (["demo"], "precede-demo.html"),
     (["claims", "RST", "--quick", "--check"], " 0 differences"),
     (["bench", "rst", "--sends", "2..2", "--engine", "states"], "484"),
@@ -49,10 +49,12 @@ MORE = [
 ]
 
 
-@pytest.mark.parametrize("commands", [COMMANDS, pytest.param(MORE, marks=pytest.mark.sweep)], ids=["quick", "more"])
-@pytest.mark.parametrize("system", SYSTEMS)
+@pytest.mark.parametrize(
+    "commands", [COMMANDS, pytest.param(SLOW_COMMANDS, marks=pytest.mark.sweep)], ids=["quick", "more"]
+)
+@pytest.mark.parametrize("system", SYSTEM_PATCHES)
 def test_the_main_commands_run(system, commands, tmp_path):
-    (tmp_path / "sitecustomize.py").write_text(WITHOUT + SYSTEMS[system])
+    (tmp_path / "sitecustomize.py").write_text(COMMON_PATCH + SYSTEM_PATCHES[system])
     (tmp_path / "mine.py").write_text(
         "from precede.models.null import Null\nclass Mine(Null):\n    claims = ('CausalOrder',)\n"
     )

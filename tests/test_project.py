@@ -7,12 +7,14 @@ import tomllib
 from pathlib import Path
 
 ROOT = Path(__file__).parent.parent
-ROOMS = ("models", "checker", "proofs", "tla")
-SOURCES = sorted(path for room in ROOMS for path in (ROOT / room).rglob("*.py"))
-KINDS = ("", ".py", ".tla", ".txt", ".md", ".json", ".toml")
-TEXTS = [path for path in ROOT.glob("*") if path.is_file() and path.suffix in KINDS and path.name != ".git"]
-for folder in (*ROOMS, "tests", ".ci"):
-    TEXTS += [p for p in sorted((ROOT / folder).rglob("*")) if p.is_file() and p.suffix in KINDS]
+TOP_FOLDERS = ("models", "checker", "proofs", "tla")
+SOURCES = sorted(path for room in TOP_FOLDERS for path in (ROOT / room).rglob("*.py"))
+TEXT_SUFFIXES = ("", ".py", ".tla", ".txt", ".md", ".json", ".toml")
+TEXT_FILES = [
+    path for path in ROOT.glob("*") if path.is_file() and path.suffix in TEXT_SUFFIXES and path.name != ".git"
+]
+for folder in (*TOP_FOLDERS, "tests", ".ci"):
+    TEXT_FILES += [p for p in sorted((ROOT / folder).rglob("*")) if p.is_file() and p.suffix in TEXT_SUFFIXES]
 
 
 def test_every_package_folder_is_installed():
@@ -26,10 +28,12 @@ def test_no_text_names_the_machine_it_was_written_on():
     machine = re.compile(
         r"/(home|Users)/\w+|/work/|/root/|https?://(?!www\.w3\.org|localhost|www\.apache\.org)[\w.-]*(pypi|mirror|artifact)"
     )
-    assert [path.name for path in TEXTS if path.name != "test_project.py" and machine.search(path.read_text())] == []
+    assert [
+        path.name for path in TEXT_FILES if path.name != "test_project.py" and machine.search(path.read_text())
+    ] == []
 
 
-def test_what_is_marked_as_slow_runs_when_it_is_named():
+def test_a_slow_test_runs_when_it_is_named():
     named = "tests/pipeline/test_session.py::test_nothing_is_said_and_nothing_is_left_behind"
     command = [sys.executable, "-m", "pytest", "-n", "0", "-p", "no:cacheprovider", "--collect-only", "-q"]
     done = subprocess.run(

@@ -13,20 +13,23 @@ from pathlib import Path
 import click
 import pytest
 
-from manuals import BLOCK, NAMED, Command, carry_out, commands, files, provide
+from manuals import BLOCK, FILE_HEADER, Command, create_inputs, extract_files, parse_commands, run_and_compare
 from precede.checker.cli import cli
 from precede.checker.loading.labels import LABEL
 from precede.checker.pipeline import session
-from precede.checker.pipeline.explore.jobs import SETTINGS
+from precede.checker.pipeline.explore.jobs import SPARK_SETTINGS
 from precede.checker.tlc.tools import find_jar
 from precede.models.catalog import CLASSES
 
 ROOT = Path(__file__).parent.parent
-ROOMS = ("models", "checker", "tla", "proofs")
+TOP_FOLDERS = ("models", "checker", "tla", "proofs")
 WRITTEN_BY_PRECEDE = (ROOT / "models" / "papers" / "README.md",)
 PAGES = {
     str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
-    for path in (ROOT / "README.md", *(path for room in ROOMS for path in sorted((ROOT / room).rglob("README.md"))))
+    for path in (
+        ROOT / "README.md",
+        *(path for room in TOP_FOLDERS for path in sorted((ROOT / room).rglob("README.md"))),
+    )
     if path not in WRITTEN_BY_PRECEDE
 }
 CONSOLE = {
@@ -34,20 +37,20 @@ CONSOLE = {
 }
 
 
-def first(block: str) -> str:
+def first_command(block: str) -> str:
     """The first command of a block, without its comment."""
     return block.splitlines()[0].removeprefix("$ ").partition(" # ")[0].rstrip()
 
 
 QUICK = [
-    pytest.param(page, place, False, id=f"{page}: {first(block)}")
+    pytest.param(page, place, False, id=f"{page}: {first_command(block)}")
     for page, blocks in CONSOLE.items() for place, block in enumerate(blocks)
-    if not all(command.long for command in commands(block))
+    if not all(command.long for command in parse_commands(block))
 ]  # fmt: skip
 LONG = [
-    pytest.param(page, place, True, id=f"{page}: {first(block)}, long", marks=pytest.mark.sweep)
+    pytest.param(page, place, True, id=f"{page}: {first_command(block)}, long", marks=pytest.mark.sweep)
     for page, blocks in CONSOLE.items() for place, block in enumerate(blocks)
-    if any(command.long for command in commands(block))
+    if any(command.long for command in parse_commands(block))
 ]  # fmt: skip
 
 
@@ -57,7 +60,7 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     found = {}
     for page, text in PAGES.items():
         found[page] = tmp_path_factory.mktemp("reader")
-        for name, content in files(text).items():
+        for name, content in extract_files(text).items():
             (found[page] / name).write_text(content, encoding="utf-8")
     for path in Path(str(resources.files("precede.tla"))).iterdir():
         if path.suffix in (".tla", ".cfg") or path.name == "configurations":
@@ -69,7 +72,7 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
 @pytest.fixture(scope="module")
 def one_session() -> Iterator[None]:
     """Every job gets the same Spark session, which ends after the last one."""
-    with session.spark_session("manuals", "local[2]", 2 * 2**30, SETTINGS):
+    with session.spark_session("manuals", "local[2]", 2 * 2**30, SPARK_SETTINGS):
         yield
 
 
@@ -79,13 +82,13 @@ def test_commands_do_what_the_manuals_say(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str],
 ) -> None:  # fmt: skip
     monkeypatch.chdir(folders[page])
-    before: list[Command] = [command for block in CONSOLE[page][:place] for command in commands(block)]
-    for command in commands(CONSOLE[page][place]):
+    before: list[Command] = [command for block in CONSOLE[page][:place] for command in parse_commands(block)]
+    for command in parse_commands(CONSOLE[page][place]):
         if command.long == long:
             if command.words[1] in ("explore", "query", "study") and long:
                 request.getfixturevalue("one_session")
-            provide(command, before, capsys)
-            carry_out(command, capsys)
+            create_inputs(command, before, capsys)
+            run_and_compare(command, capsys)
         before.append(command)
 
 
@@ -95,12 +98,14 @@ def test_every_block_is_run_or_is_no_code() -> None:
         used = {
             word.partition(":")[0]
             for block in CONSOLE[page]
-            for command in commands(block)
+            for command in parse_commands(block)
             for word in " ".join(command.words).split()
         }
-        assert set(files(text)) <= used, page
+        assert set(extract_files(text)) <= used, page
         for kind, content in BLOCK.findall(text):
-            assert kind in ("console", "text") or (kind == "python" and NAMED.match(content)) or page == "README.md"
+            assert (
+                kind in ("console", "text") or (kind == "python" and FILE_HEADER.match(content)) or page == "README.md"
+            )
         outside = BLOCK.sub("", text)
         assert "```" not in outside and not re.search(
             r"^(    |\t)\s*(precede|java|python|\$)", outside, re.MULTILINE
@@ -155,10 +160,10 @@ def test_the_picture_of_the_readme_is_the_one_that_its_commands_draw(
     folders: dict[str, Path], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(folders["README.md"])
-    asked = [command for block in CONSOLE["README.md"] for command in commands(block)]
-    (drawing,) = [place for place, command in enumerate(asked) if "answer-first.svg" in command.written]
-    provide(asked[drawing], asked[:drawing], capsys)
-    carry_out(asked[drawing], capsys)
+    asked = [command for block in CONSOLE["README.md"] for command in parse_commands(block)]
+    (drawing,) = [place for place, command in enumerate(asked) if "answer-first.svg" in command.outputs]
+    create_inputs(asked[drawing], asked[:drawing], capsys)
+    run_and_compare(asked[drawing], capsys)
     assert Path("answer-first.svg").read_text("utf-8") == (ROOT / "models" / "answer-first.svg").read_text("utf-8")
 
 

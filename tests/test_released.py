@@ -34,14 +34,14 @@ def test_an_old_name_gives_the_new_module_and_says_where_it_is():
         assert warned[0].filename == __file__
 
 
-def test_a_function_is_found_in_the_module_that_it_has_left():
+def test_a_moved_function_is_still_found_in_its_old_module():
     for old, names in NAMES.items():
         for name, new in names.items():
             with pytest.warns(DeprecationWarning, match=new):
                 assert getattr(import_module(PACKAGE + old), name).__module__ == PACKAGE + new
 
 
-def test_a_notebook_can_still_give_examine_its_values_one_by_one():
+def test_the_old_signature_of_examine_still_works():
     sys.modules.pop(f"{PACKAGE}choosing", None)
     with pytest.warns(DeprecationWarning, match="exploration"):
         from precede.checker.choosing import examine
@@ -55,16 +55,16 @@ def test_an_exported_program_runs_without_a_warning():
     assert (ended.returncode, ended.stderr) == (0, "") and "4 receive 2.1 at 3" in ended.stdout
 
 
-def differences(old, new, path=""):
+def find_changed_fields(old, new, path=""):
     """Return the paths of the old document's fields that have another value in the new one."""
     if not isinstance(old, dict):
         return [] if old == new else [path]
-    return [found for name in old for found in differences(old[name], new[name], f"{path}/{name}")]
+    return [found for name in old for found in find_changed_fields(old[name], new[name], f"{path}/{name}")]
 
 
-def test_a_result_has_all_fields_and_answers_that_it_had():
+def test_a_result_keeps_its_released_fields_and_values():
     old = json.loads((RELEASED / "result.json").read_text())
     new = json.loads(json.dumps(check("rst", reading="RST-1b", sends=2).json))
-    changed = {path.rpartition("/")[2] for path in differences(old, new)}
+    changed = {path.rpartition("/")[2] for path in find_changed_fields(old, new)}
     assert changed <= {"seconds", "peak_memory_bytes", "note", "notes"}
     assert replay(read_trace(RELEASED / "trace.json")).same

@@ -10,15 +10,15 @@ from precede.checker import schemas
 from precede.checker.errors import ConfigurationError
 
 
-def test_the_frozen_formats_are_those_of_the_code():
+def test_the_frozen_schemas_match_the_code():
     """When a field was added: python -m precede.checker.schemas."""
-    assert schemas.frozen() == schemas.current()
-    assert schemas.FILE.read_text() == schemas.as_text(schemas.current())
+    assert schemas.load_snapshot() == schemas.current_schemas()
+    assert schemas.FILE.read_text() == schemas.format_snapshot(schemas.current_schemas())
 
 
-def changed(version=0, fields=()):
+def modified_schemas(version=0, fields=()):
     """Return the current schemas, with precede-result's version raised and `fields` removed."""
-    found = deepcopy(schemas.current())
+    found = deepcopy(schemas.current_schemas())
     found["formats"]["precede-result"]["version"] += version
     for field in fields:
         del found["formats"]["precede-result"]["fields"][field]
@@ -28,25 +28,25 @@ def changed(version=0, fields=()):
 @pytest.mark.parametrize(
     ("after", "wrong"),
     [
-        (changed(fields=["verdict"]), ["precede-result: verdict is gone"]),
-        (changed(version=1, fields=["verdict"]), []),
-        (changed(version=-1), ["precede-result: version 0 after 1"]),
-        ({"formats": {}}, [f"{name} is gone" for name in schemas.current()["formats"]]),
+        (modified_schemas(fields=["verdict"]), ["precede-result: verdict is gone"]),
+        (modified_schemas(version=1, fields=["verdict"]), []),
+        (modified_schemas(version=-1), ["precede-result: version 0 after 1"]),
+        ({"formats": {}}, [f"{name} is gone" for name in schemas.current_schemas()["formats"]]),
     ],
 )
-def test_what_goes_needs_a_new_version(after, wrong):
-    assert list(schemas.broken(schemas.current(), after)) == wrong
+def test_removing_a_field_needs_a_new_version(after, wrong):
+    assert list(schemas.find_breaking_changes(schemas.current_schemas(), after)) == wrong
 
 
-def test_what_is_added_needs_none():
-    assert list(schemas.broken(changed(fields=["verdict"]), schemas.current())) == []
+def test_adding_a_field_needs_no_new_version():
+    assert list(schemas.find_breaking_changes(modified_schemas(fields=["verdict"]), schemas.current_schemas())) == []
 
 
-def test_a_field_cannot_be_frozen_away(monkeypatch, tmp_path):
+def test_regenerating_the_schemas_refuses_to_drop_a_field(monkeypatch, tmp_path):
     file = tmp_path / "schemas.json"
-    file.write_text(schemas.as_text(schemas.current()))
-    less = changed(fields=["verdict"])
+    file.write_text(schemas.format_snapshot(schemas.current_schemas()))
+    less = modified_schemas(fields=["verdict"])
     monkeypatch.setattr(schemas, "FILE", file)
-    monkeypatch.setattr(schemas, "current", lambda: less)
+    monkeypatch.setattr(schemas, "current_schemas", lambda: less)
     with pytest.raises(ConfigurationError, match="verdict is gone"):
-        schemas.write()
+        schemas.update_snapshot()

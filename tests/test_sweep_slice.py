@@ -36,6 +36,6 @@ def test_a_failure_fails_the_slice_and_a_skip_is_no_pass(tmp_path):
 @pytest.mark.parametrize(
     ("option", "counts"), [("--test-seconds=0.2", "1 cut off, 0"), ("--seconds=0.001", "0 cut off, 1")]
 )
-def test_what_the_budget_cuts_off_is_not_run(option, counts, tmp_path):
+def test_a_test_beyond_the_time_budget_counts_as_not_run(option, counts, tmp_path):
     found = run_slice(tmp_path, ["time.sleep(600)"], option)
     assert found == (0, f"0 passed, 0 failed, 0 skipped; not run: {counts} not started")

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from manuals import carry_out, commands
+from manuals import parse_commands, run_and_compare
 
 TEXT = (Path(__file__).parent.parent / "models" / "TUTORIAL.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"^```(\w+)\n(.*?)^```$", TEXT, re.DOTALL | re.MULTILINE)
-HEAD = re.compile(r"# (\w+\.py)(, continued)?(?:, from (\w+ \w+) on)?\n")
+FILE_HEADER = re.compile(r"# (\w+\.py)(, continued)?(?:, from (\w+ \w+) on)?\n")
 CONSOLE = [place for place, (kind, _) in enumerate(BLOCKS) if kind == "console"]
 
 
@@ -20,7 +20,7 @@ def files_before(place: int) -> dict[str, str]:
     files: dict[str, str] = {}
     for kind, content in BLOCKS[:place]:
         if kind == "python":
-            name, continued, old = HEAD.match(content).groups()
+            name, continued, old = FILE_HEADER.match(content).groups()
             before = files[name].partition(f"\n{old}(")[0] if old else files[name] if continued else ""
             assert not old or before != files[name], f"{name} has no {old}"
             files[name] = f"{before}\n{content}"
@@ -30,7 +30,7 @@ def files_before(place: int) -> dict[str, str]:
 def test_every_block_is_a_file_or_commands_with_their_output() -> None:
     assert {kind for kind, _ in BLOCKS} == {"python", "console"} and CONSOLE
     for place in CONSOLE:
-        asked = list(commands(BLOCKS[place][1]))
+        asked = list(parse_commands(BLOCKS[place][1]))
         assert asked and all(set(command.lines) > {"..."} for command in asked)
 
 
@@ -43,10 +43,10 @@ def test_the_commands_do_what_the_tutorial_says(place, tmp_path, monkeypatch, ca
     monkeypatch.chdir(tmp_path)
     for name, content in files_before(place).items():
         (tmp_path / name).write_text(content, encoding="utf-8")
-    for command in commands(BLOCKS[place][1]):
-        carry_out(command, capsys)
+    for command in parse_commands(BLOCKS[place][1]):
+        run_and_compare(command, capsys)
 
 
-def test_it_is_about_a_hundred_lines_of_code_and_two_pages() -> None:
+def test_the_tutorial_stays_short() -> None:
     code = [line for kind, content in BLOCKS if kind == "python" for line in content.splitlines() if line.strip()]
     assert 70 <= len(code) <= 125 and len(TEXT.splitlines()) < 270

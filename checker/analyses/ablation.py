@@ -18,22 +18,22 @@ from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..engine import Limits
 from ..errors import HOLDS, INCOMPLETE, ModelError, PropertyError, UsageError
-from ..exploration import examine
+from ..exploration import model_check
 from ..formats import ABLATION
 from ..loading import LoadedModel
-from ..loading.labels import Labels
-from ..loading.user_code import execute, listed, one_line
+from ..loading.labels import ModuleLabels
+from ..loading.user_code import execute_module, format_exception, format_names
 from ..progress import Progress
-from ..properties import UserProperty, name_of
-from ..question import BY_STATES, Question
+from ..properties import UserProperty, property_name
+from ..question import STATE_SEARCH, Problem
 from ..result import PropertyResult, Result
 from ..stop_reason import Stopped, StopReason, is_interrupt, reason_of
-from .sizes import MeanSize, mean_size
-from .step_removal import LabelledStep, labelled_steps, without
+from .sizes import MeanSize, measure_mean_size
+from .step_removal import LabelledStep, find_labelled_steps, remove_step
 
-RUNNING = "running"
-SIZE = "size"
-OTHER_RUNS = frozenset({"safety", "liveness", RUNNING})
+PURPOSE_RUNNING = "running"
+PURPOSE_SIZE = "size"
+RUN_CHANGING_PURPOSES = frozenset({"safety", "liveness", PURPOSE_RUNNING})
 """Removing a step with one of these purposes changes the runs, so packet sizes are no longer comparable."""
 PURPOSES = {
     "CausalOrder": "safety",
@@ -49,7 +49,7 @@ PURPOSES = {
 
 
 @dataclass(frozen=True)
-class Module:
+class ModelSource:
     """The module in which the class of a model is defined."""
 
     name: str
@@ -59,7 +59,7 @@ class Module:
 
 
 @dataclass(frozen=True)
-class StepTakenOut:
+class AblationResult:
     """How the model behaves without one step.
 
     `needed_for` lists the step's purposes: safety, liveness, minimality, running (the model fails without it), size
@@ -117,91 +117,95 @@ class Ablation:
     ) -> None:
         self.calls, self.bounds, self.limits = calls, bounds, limits
         self.model: Model = calls.model
-        self.module = _module_of(type(self.model))
+        self.module = _read_model_source(type(self.model))
         own = [cls for cls in type(self.model).__mro__ if cls.__module__ == type(self.model).__module__]
-        self.steps = labelled_steps(self.module.source, self.module.file, {cls.__name__ for cls in own})
+        self.steps = find_labelled_steps(self.module.source, self.module.file, {cls.__name__ for cls in own})
         self.bases = [cls.__name__ for cls in type(self.model).__mro__ if cls not in own and _is_algorithm(cls)]
-        self.asked = properties
-        self.judged = properties
+        self.requested = properties
+        self.checked = properties
         self.measures_sizes = measures_sizes
         self.size: MeanSize | None = None
         """The mean size of packets with all steps; None if it is not known."""
         if not self.steps:
-            where = f"; those of {listed(self.bases)} stand in another file" if self.bases else ""
+            where = f"; those of {format_names(self.bases)} stand in another file" if self.bases else ""
             raise UsageError(f"{calls.loaded.name} labels no statement of its own, so none can be taken out{where}")
 
-    def whole(self, on_progress: Callable[[Progress], None] | None = None) -> Result:
+    def run_baseline(self, on_progress: Callable[[Progress], None] | None = None) -> Result:
         """Explore the unchanged model. There is no time limit, because this first search may compile kernels.
 
         Properties that it violates are not checked again. Raises UsageError if no property remains.
         """
         limits = Limits(self.limits.states)
-        result = self._explored(self.calls, on_progress, limits)
+        result = self._explore(self.calls, on_progress, limits)
         if self.measures_sizes and result.complete:
-            size, stopped = mean_size(self.calls, self.bounds, limits, on_progress)
+            size, stopped = measure_mean_size(self.calls, self.bounds, limits, on_progress)
             self.size = size if stopped is None and any(mean is not None for mean in size) else None
         broken = {p.name for p in result.properties if p.verdict in ("violated", "not applicable") or p.empty}
-        self.judged = tuple(p for p in self.asked if name_of(p) not in broken)
-        if not self.judged:
-            raise UsageError(f"{self.calls.loaded.name} satisfies none of {listed(sorted(broken))} with all its steps")
+        self.checked = tuple(p for p in self.requested if property_name(p) not in broken)
+        if not self.checked:
+            raise UsageError(
+                f"{self.calls.loaded.name} satisfies none of {format_names(sorted(broken))} with all its steps"
+            )
         return result
 
-    def without_each(
-        self, whole: Result, on_progress: Callable[[str, Progress], None] | None = None
-    ) -> Iterator[StepTakenOut]:
+    def ablate_each(
+        self, baseline: Result, on_progress: Callable[[str, Progress], None] | None = None
+    ) -> Iterator[AblationResult]:
         """Remove each step in turn, in source order. After Ctrl-C the remaining steps are reported as unknown."""
-        fired = {count.label: count for count in whole.labels or ()}
-        interrupted = is_interrupt(whole.stopped)
+        fired = {count.label: count for count in baseline.labels or ()}
+        interrupted = is_interrupt(baseline.stopped)
         for step in self.steps:
             if interrupted:
-                yield StepTakenOut(step, None, note="not explored: interrupted", complete=False)
+                yield AblationResult(step, None, note="not explored: interrupted", complete=False)
                 continue
-            if whole.complete and step.label in fired and not fired[step.label].fired:
-                same = tuple(p for p in whole.properties if p.name in map(name_of, self.judged))
+            if baseline.complete and step.label in fired and not fired[step.label].fired:
+                same = tuple(p for p in baseline.properties if p.name in map(property_name, self.checked))
                 note = "never executed, with these readings and at this bound"
-                yield StepTakenOut(step, (), same, note, True, whole.distinct_states)
+                yield AblationResult(step, (), same, note, True, baseline.distinct_states)
                 continue
-            found = self.taken_out(step, on_progress)
+            found = self.ablate(step, on_progress)
             interrupted = is_interrupt(found.stopped)
             yield found
 
-    def taken_out(self, step: LabelledStep, on_progress: Callable[[str, Progress], None] | None = None) -> StepTakenOut:
+    def ablate(self, step: LabelledStep, on_progress: Callable[[str, Progress], None] | None = None) -> AblationResult:
         """Check the model without this step. Call `run_baseline` first."""
-        cut = without(self.module.source, self.module.file, step)
-        left = "; ".join(cut.left)
-        if not cut.taken:
-            return StepTakenOut(step, None, note=f"cannot be taken out mechanically: {left}")
-        left = f"; left as it is, {left}" if left else ""
+        ablated = remove_step(self.module.source, self.module.file, step)
+        remaining = "; ".join(ablated.obstacles)
+        if not ablated.removed:
+            return AblationResult(step, None, note=f"cannot be taken out mechanically: {remaining}")
+        remaining = f"; left as it is, {remaining}" if remaining else ""
         report = None if on_progress is None else lambda progress: on_progress(step.label, progress)
         try:
-            calls = self._calls(cut.code)
-            result = self._explored(calls, report, self.limits)
+            calls = self._load_ablated(ablated.code)
+            result = self._explore(calls, report, self.limits)
         except ModelError as error:
             if isinstance(error.__cause__, UnboundLocalError):
-                reason = one_line(error.__cause__)
-                return StepTakenOut(step, None, note=f"cannot be taken out mechanically: {reason}{left}")
-            return StepTakenOut(step, (RUNNING,), note=f"{error}{left}")
+                reason = format_exception(error.__cause__)
+                return AblationResult(step, None, note=f"cannot be taken out mechanically: {reason}{remaining}")
+            return AblationResult(step, (PURPOSE_RUNNING,), note=f"{error}{remaining}")
         except PropertyError as error:
-            return StepTakenOut(step, None, note=f"{error}{left}", complete=False)
+            return AblationResult(step, None, note=f"{error}{remaining}", complete=False)
         if result.complete and not result.transitions:
-            return StepTakenOut(step, (RUNNING,), note=f"no message is ever sent{left}", distinct_states=1)
+            return AblationResult(
+                step, (PURPOSE_RUNNING,), note=f"no message is ever sent{remaining}", distinct_states=1
+            )
         purposes = tuple(
             dict.fromkeys(PURPOSES.get(p.name, p.name) for p in result.properties if p.verdict == "violated")
         )
         if not purposes and (empty := next((p.note for p in result.properties if p.empty), None)):
-            return StepTakenOut(step, (RUNNING,), result.properties, f"{empty}{left}", calls=calls)
+            return AblationResult(step, (PURPOSE_RUNNING,), result.properties, f"{empty}{remaining}", calls=calls)
         undecided = any(p.verdict == "incomplete" and not p.empty for p in result.properties)
         stopped = Stopped(f"incomplete: {result.stopped}", result.stop_reason or StopReason.OTHER) if undecided else ""
         size = None
-        if self.size is not None and not undecided and OTHER_RUNS.isdisjoint(purposes):
-            size, unmeasured = self._size(calls, report)
-            purposes += (SIZE,) if size is not None and size.is_larger_than(self.size) else ()
+        if self.size is not None and not undecided and RUN_CHANGING_PURPOSES.isdisjoint(purposes):
+            size, unmeasured = self._measure_size(calls, report)
+            purposes += (PURPOSE_SIZE,) if size is not None and size.is_larger_than(self.size) else ()
             stopped, undecided = unmeasured, bool(unmeasured)
-        return StepTakenOut(
+        return AblationResult(
             step,
             purposes if purposes or not undecided else None,
             result.properties,
-            f"{left.removeprefix('; ')}{'; ' if left and stopped else ''}{stopped}",
+            f"{remaining.removeprefix('; ')}{'; ' if remaining and stopped else ''}{stopped}",
             not undecided,
             result.distinct_states if result.complete else None,
             calls,
@@ -209,10 +213,12 @@ class Ablation:
             stopped=stopped or None,
         )
 
-    def _size(self, calls: ModelCalls, on_progress: Callable[[Progress], None] | None) -> tuple[MeanSize | None, str]:
+    def _measure_size(
+        self, calls: ModelCalls, on_progress: Callable[[Progress], None] | None
+    ) -> tuple[MeanSize | None, str]:
         """Return the mean packet size of an ablated model, or None and the reason."""
         try:
-            size, stopped = mean_size(calls, self.bounds, self.limits, on_progress)
+            size, stopped = measure_mean_size(calls, self.bounds, self.limits, on_progress)
         except ModelError as error:
             return None, f"the size of packets is not known: {error}"
         reason = reason_of(stopped)
@@ -220,20 +226,20 @@ class Ablation:
             return size, ""
         return None, Stopped(f"incomplete: {stopped}, while packets were measured", reason)
 
-    def _calls(self, code: Any) -> ModelCalls:
+    def _load_ablated(self, code: Any) -> ModelCalls:
         """Rebuild the model from the changed module `code`, and return its call interface."""
         module = self.module
         try:
-            changed = execute(code, Labels(), f"{module.name}__ablated", module.file, module.package)
+            changed = execute_module(code, ModuleLabels(), f"{module.name}__ablated", module.file, module.package)
             cls = getattr(changed, type(self.model).__name__)
             model = cls(**{f.name: getattr(self.model, f.name) for f in fields(cls) if f.init})
         except Exception as error:
-            raise ModelError(f"{Path(module.file).name} does not run: {one_line(error)}") from error
+            raise ModelError(f"{Path(module.file).name} does not run: {format_exception(error)}") from error
         loaded: LoadedModel = replace(self.calls.loaded, model=model, labels=None)
         return ModelCalls(loaded, self.bounds)
 
-    def _explored(self, calls: ModelCalls, on_progress: Callable[[Progress], None] | None, limits: Limits) -> Result:
-        return examine(Question(calls, self.bounds, self.judged, search=BY_STATES, limits=limits), on_progress)
+    def _explore(self, calls: ModelCalls, on_progress: Callable[[Progress], None] | None, limits: Limits) -> Result:
+        return model_check(Problem(calls, self.bounds, self.checked, search=STATE_SEARCH, limits=limits), on_progress)
 
 
 def default_properties(calls: ModelCalls) -> tuple[str, ...]:
@@ -243,15 +249,15 @@ def default_properties(calls: ModelCalls) -> tuple[str, ...]:
     return ("CausalOrder", "Integrity", "Delivery", *(p for p in more if p != "Minimality" or calls.has_facts()))
 
 
-def exit_code(whole: Result, found: list[StepTakenOut]) -> int:
+def exit_code(baseline: Result, found: list[AblationResult]) -> int:
     """Return 0 if everything was explored, and 3 if a limit or Ctrl-C left something undecided."""
-    undecided = any(p.verdict == "incomplete" for p in whole.properties)
-    return INCOMPLETE if undecided or not all(one.complete for one in found) else HOLDS
+    undecided = any(p.verdict == "incomplete" for p in baseline.properties)
+    return INCOMPLETE if undecided or not all(result.complete for result in found) else HOLDS
 
 
 def as_json(
-    whole: Result,
-    found: list[StepTakenOut],
+    baseline: Result,
+    found: list[AblationResult],
     traces: dict[str, dict[str, str]],
     notes: list[str],
     size: MeanSize | None = None,
@@ -259,27 +265,27 @@ def as_json(
     """Return the versioned JSON object of `precede ablate`. `traces` has the files written, by label and property;
     `size` is the mean packet size with all steps."""
     return ABLATION.document(
-        model=whole.model,
-        readings=whole.readings,
-        bounds=whole.bounds.as_json(),
-        whole={p.name: p.verdict for p in whole.properties},
-        distinct_states=whole.distinct_states if whole.complete else None,
+        model=baseline.model,
+        readings=baseline.readings,
+        bounds=baseline.bounds.as_json(),
+        whole={p.name: p.verdict for p in baseline.properties},
+        distinct_states=baseline.distinct_states if baseline.complete else None,
         mean_units=size and size.units,
         mean_bytes=size and size.bytes,
-        labels=[one.as_json(traces.get(one.step.label, {})) for one in found],
-        exit_code=exit_code(whole, found),
+        labels=[result.as_json(traces.get(result.step.label, {})) for result in found],
+        exit_code=exit_code(baseline, found),
         notes=notes,
     )
 
 
-def _module_of(cls: type[Model]) -> Module:
+def _read_model_source(cls: type[Model]) -> ModelSource:
     module = sys.modules[cls.__module__]
     file = module.__file__ or ""
     try:
         source = Path(file).read_text(encoding="utf-8-sig")
     except OSError as error:
         raise UsageError(f"cannot read the source of {cls.__name__}: {error.strerror}") from None
-    return Module(module.__name__, file, module.__package__, source)
+    return ModelSource(module.__name__, file, module.__package__, source)
 
 
 def _is_algorithm(cls: type) -> bool:

@@ -12,12 +12,12 @@ from rich.text import Text
 
 from ..engine import Limits
 from ..errors import ConfigurationError, ModelError
-from ..progress import Progress, progress_text
-from ..question import Question
-from ..report import aligned, assumptions, readings_text
-from ..trace import record, write_trace
-from .ablation import Ablation, StepTakenOut, as_json, default_properties, exit_code
-from .redundancy import with_others
+from ..progress import Progress, format_progress
+from ..question import Problem
+from ..report import describe_bounds, format_readings, format_table
+from ..trace import record_trace, write_trace
+from .ablation import Ablation, AblationResult, as_json, default_properties, exit_code
+from .redundancy import add_joint_purposes
 
 
 class AblationReport:
@@ -30,23 +30,23 @@ class AblationReport:
     trace = None
 
     def __init__(
-        self, problem: Question, keeps_properties: bool, limits: Limits, trace_folder: Path | None,
+        self, problem: Problem, keeps_properties: bool, limits: Limits, trace_folder: Path | None,
         on_text: Callable[[str], None],
     ) -> None:  # fmt: skip
         def show(label: str, progress: Progress) -> None:
-            on_text(f"{label}: {progress_text(progress)}")
+            on_text(f"{label}: {format_progress(progress)}")
 
         properties = problem.properties if keeps_properties else default_properties(problem.calls)
         self.ablation = Ablation(problem.calls, problem.bounds, properties, limits, measures_sizes=not keeps_properties)
-        self.whole = self.ablation.whole(lambda progress: on_text(progress_text(progress)))
+        self.whole = self.ablation.run_baseline(lambda progress: on_text(format_progress(progress)))
         self.notes = [*problem.notes, *self._general_notes()]
         self.trace_files: dict[str, dict[str, str]] = {}
         removals = []
-        for removal in self.ablation.without_each(self.whole, show):
+        for removal in self.ablation.ablate_each(self.whole, show):
             removals.append(removal)
             if trace_folder is not None:
                 self.trace_files[removal.step.label] = dict(self._write_traces(removal, trace_folder))
-        self.removals = with_others(self.ablation, removals, show)
+        self.removals = add_joint_purposes(self.ablation, removals, show)
         self.exit_code = exit_code(self.whole, self.removals)
 
     def as_json(self) -> Any:
@@ -56,7 +56,7 @@ class AblationReport:
     def lines(self) -> list[Text]:
         """Return the table: what each step is needed for, and the lengths of the shortest counterexamples."""
         whole, model = self.whole, self.ablation.model
-        readings = f", readings {readings_text(whole)}" if whole.readings else ""
+        readings = f", readings {format_readings(whole)}" if whole.readings else ""
         verdicts = ", ".join(f"{p.name} {p.verdict}" for p in whole.properties)
         sizes = [size.text if size else "" for size in (self.ablation.size, *(one.size for one in self.removals))]
         rows = [("without", "needed for", "shortest counterexample", "global states", "mean packet", "statement")]
@@ -68,9 +68,9 @@ class AblationReport:
             rows.append((one.step.label, describe_purpose(one), ", ".join(lengths), states, size, texts))
         return [
             Text(f"{whole.model}: {model.title or type(model).__name__}{readings}"),
-            Text(f"{assumptions(whole.bounds)}; with all steps: {verdicts}"),
+            Text(f"{describe_bounds(whole.bounds)}; with all steps: {verdicts}"),
             Text(),
-            *aligned(rows if any(sizes) else [(*row[:4], row[5]) for row in rows], right=[3]),
+            *format_table(rows if any(sizes) else [(*row[:4], row[5]) for row in rows], right=[3]),
             *(Text(f"  {one.step.label}: {one.note}") for one in self.removals if one.note),
             *([Text()] if self.notes else []),
             *(Text(f"note: {note}") for note in self.notes),
@@ -91,14 +91,14 @@ class AblationReport:
         elif not self.whole.transitions:
             yield "no message is ever sent, so the verdicts are about nothing"
 
-    def _write_traces(self, removal: StepTakenOut, folder: Path) -> Iterator[tuple[str, str]]:
+    def _write_traces(self, removal: AblationResult, folder: Path) -> Iterator[tuple[str, str]]:
         """Write the counterexamples of one removal; yield (property, file). Add a note if the changed model fails."""
         without, model = f"without {removal.step.label}", Path(self.ablation.calls.loaded.name.replace(":", "-")).name
         for p in removal.properties:
             if p.witness is None or removal.calls is None:
                 continue
             try:
-                trace = record(removal.calls, self.ablation.bounds, p.witness.schedule, property=p.name,
+                trace = record_trace(removal.calls, self.ablation.bounds, p.witness.schedule, property=p.name,
                                witness=p.witness, source=f"precede ablate, {without}")  # fmt: skip
             except (ModelError, ConfigurationError) as error:
                 self.notes.append(f"{without}, {p.name}: no trace was written, since {error}")
@@ -109,7 +109,7 @@ class AblationReport:
             yield p.name, str(file)
 
 
-def describe_purpose(one: StepTakenOut) -> str:
+def describe_purpose(one: AblationResult) -> str:
     """Say what a step is needed for."""
     if one.needed_for is None:
         return "cannot be taken out" if one.complete else "not known"

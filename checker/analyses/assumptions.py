@@ -17,34 +17,34 @@ from rich.text import Text
 from precede.models import Model
 from precede.models.catalog import CATALOG
 
-from ..bounds import SELF, Bounds
+from ..bounds import SELF_ADDRESSING_MODES, Bounds
 from ..calls import ModelCalls
 from ..engine import Limits
 from ..errors import ConfigurationError, EnvironmentProblem, ModelError, UsageError
-from ..exploration import examine
+from ..exploration import model_check
 from ..files import read_bytes
 from ..formats import ASSUMPTIONS
 from ..loading import LoadedModel, load_model
 from ..progress import Progress
-from ..question import BY_STATES, Question
-from ..report import STYLES, aligned
+from ..question import STATE_SEARCH, Problem
+from ..report import STYLES, format_table
 from ..result import Result
 from ..stop_reason import raise_if_interrupted
-from ..vacuity import add_sending
+from ..vacuity import add_sending_report
 from ..version import TOOL
 
-KEPT = Path(__file__).parents[1] / "assumptions.json"
+STORED_TABLE = Path(__file__).parents[1] / "assumptions.json"
 """The file with the computed table of all built-in models."""
 
-JUDGED = ("CausalOrder", "Delivery", "Integrity")
+PROPERTIES = ("CausalOrder", "Delivery", "Integrity")
 PROCESSES = 3
 SENDS = 3
-FEWER = 2
+REDUCED_SENDS = 2
 """The smaller bound on sends, for cells with many more states: faults, and multicasts that include the sender."""
 
-MOST_STATES = 2_000_000
-LARGEST_FILE = 2**24
-UNNAMED = "precede 0.1.0"
+MAX_STATES = 2_000_000
+MAX_FILE_BYTES = 2**24
+DEFAULT_TOOL_VERSION = "precede 0.1.0"
 """The version assumed for a table that names none."""
 
 SWITCHES: dict[str, dict[str, Any]] = {
@@ -60,8 +60,8 @@ SWITCHES: dict[str, dict[str, Any]] = {
 }
 """The bounds that each switch sets. All others keep the model's defaults."""
 
-HEADS = ("unordered", "fifo", "fifo-del", "self-net", "at-send", "dup", "loss", "crash", "restart")
-SHORT = {"CausalOrder": "CO", "Integrity": "int", "Delivery": "stuck"}
+COLUMN_TITLES = ("unordered", "fifo", "fifo-del", "self-net", "at-send", "dup", "loss", "crash", "restart")
+ABBREVIATIONS = {"CausalOrder": "CO", "Integrity": "int", "Delivery": "stuck"}
 NOTHING_IN_TRANSIT = "no packet is ever in transit, so none can be duplicated or lost"
 NOTHING_SENT = "no message was ever sent"
 
@@ -96,11 +96,11 @@ class Cell:
     loop: bool = False
     note: str = ""
 
-    def text(self) -> str:
+    def format(self) -> str:
         """Format the cell for the printed table."""
         if self.property is None:
             return {"not applicable": "n/a"}.get(self.verdict, self.verdict)
-        return f"{SHORT[self.property]} {self.trace_length}{'*' if self.loop else ''}"
+        return f"{ABBREVIATIONS[self.property]} {self.trace_length}{'*' if self.loop else ''}"
 
     def as_json(self) -> dict[str, Any]:
         """Return the cell as a JSON object."""
@@ -114,11 +114,11 @@ class Table:
     cells: dict[tuple[str, str], Cell] = field(default_factory=dict)
     tool: str = TOOL
 
-    def put(self, cells: Iterable[Cell]) -> None:
+    def update(self, cells: Iterable[Cell]) -> None:
         """Add cells, replacing any with the same model and switch."""
         self.cells |= {(cell.model, cell.switch): cell for cell in cells}
 
-    def of(self, model: str) -> dict[str, Cell]:
+    def get_row(self, model: str) -> dict[str, Cell]:
         """Return the cells of one model, by switch."""
         return {switch: self.cells[model, switch] for switch in SWITCHES if (model, switch) in self.cells}
 
@@ -128,24 +128,24 @@ class Table:
         present = dict.fromkeys(model for model, _ in self.cells)
         return [*(name for name in CATALOG if name in present), *(name for name in present if name not in CATALOG)]
 
-    def ordered(self) -> list[Cell]:
+    def list_cells(self) -> list[Cell]:
         """Return all cells, row by row."""
-        return [cell for model in self.models for cell in self.of(model).values()]
+        return [cell for model in self.models for cell in self.get_row(model).values()]
 
     def differences(self, other: Table) -> list[str]:
         """Return the cells, as "model switch", that differ in `other` or are missing; see `find_unlisted_models`."""
-        strange = self.strange_to(other)
-        compared = [c for c in self.ordered() if c.model not in strange]
+        unlisted = self.find_unlisted_models(other)
+        compared = [c for c in self.list_cells() if c.model not in unlisted]
         return [f"{c.model} {c.switch}" for c in compared if other.cells.get((c.model, c.switch)) != c]
 
-    def strange_to(self, other: Table) -> list[str]:
+    def find_unlisted_models(self, other: Table) -> list[str]:
         """Return the user's own models for which `other` has no cells. They are not compared."""
-        return [model for model in self.models if model not in CATALOG and not other.of(model)]
+        return [model for model in self.models if model not in CATALOG and not other.get_row(model)]
 
     def as_json(self, differences: list[str] | None = None) -> dict[str, Any]:
         """Return the table as a JSON object, with its `differences` from the stored table if it was compared."""
-        cells = [cell.as_json() for cell in self.ordered()]
-        return ASSUMPTIONS.document(tool=self.tool, most_states=MOST_STATES, differences=differences, cells=cells)
+        cells = [cell.as_json() for cell in self.list_cells()]
+        return ASSUMPTIONS.document(tool=self.tool, most_states=MAX_STATES, differences=differences, cells=cells)
 
     def as_text(self) -> str:
         """Return the JSON text with one cell on each line, so that a changed cell is a changed line."""
@@ -159,51 +159,55 @@ def read_table(path: Path) -> Table:
     """Read a table from a file. Raises EnvironmentProblem if it is damaged or has another format version."""
     table = Table()
     try:
-        document = json.loads(read_bytes(path, "table", LARGEST_FILE))
+        document = json.loads(read_bytes(path, "table", MAX_FILE_BYTES))
         if (document["format"], document["version"]) != (ASSUMPTIONS.name, ASSUMPTIONS.version):
             raise EnvironmentProblem(f"{path}: not a {ASSUMPTIONS.name} of version {ASSUMPTIONS.version}")
-        table.put(_cell(entry) for entry in document["cells"])
-        table.tool = str(document.get("tool", UNNAMED))
+        table.update(_parse_cell(entry) for entry in document["cells"])
+        table.tool = str(document.get("tool", DEFAULT_TOOL_VERSION))
     except (ValueError, TypeError, LookupError, RecursionError, UsageError, ConfigurationError):
         raise EnvironmentProblem(f"{path}: not a table of assumptions, or a damaged one") from None
     return table
 
 
-def _cell(entry: Mapping[str, Any]) -> Cell:
+def _parse_cell(entry: Mapping[str, Any]) -> Cell:
     bound = entry["bound"]
     cell = Cell(**{**entry, "bound": Bounds(**{**bound, "groups": tuple(map(frozenset, bound["groups"]))})})
-    if cell.switch not in SWITCHES or cell.property not in (None, *JUDGED):
+    if cell.switch not in SWITCHES or cell.property not in (None, *PROPERTIES):
         raise ValueError
     return cell
 
 
-def bound_of(model: Model, switch: str, sends: int | None = None) -> Bounds:
+def build_cell_bounds(model: Model, switch: str, sends: int | None = None) -> Bounds:
     """Return the bounds of a cell. `sends` overrides the default for the model and the switch."""
     changed = SWITCHES[switch]
     few = "channel" in changed or (model.load == "unicast" and "self_addressed" in changed)
-    default = SENDS if few else FEWER
-    system: dict[str, Any] = {"dests": model.load, "channel": model.channel, "self_addressed": SELF[0]} | changed
+    default = SENDS if few else REDUCED_SENDS
+    system: dict[str, Any] = {
+        "dests": model.load,
+        "channel": model.channel,
+        "self_addressed": SELF_ADDRESSING_MODES[0],
+    } | changed
     return Bounds(processes=PROCESSES, sends=default if sends is None else sends, **system)
 
 
-def compute(
+def compute_cells(
     spec: str, sends: int | None = None, on_progress: Callable[[str, Progress], None] | None = None
 ) -> Iterator[Cell]:
     """Yield one model's cell for each switch. Raises KeyboardInterrupt on Ctrl-C, and the errors of `explore`."""
     loaded = load_model(spec)
     for switch in SWITCHES:
-        bound = bound_of(loaded.model, switch, sends)
+        bound = build_cell_bounds(loaded.model, switch, sends)
 
         def show(progress: Progress, where: str = f"{spec} {switch}") -> None:
             if on_progress is not None:
                 on_progress(where, progress)
 
         try:
-            result = _explored(loaded, bound, show)
+            result = _explore(loaded, bound, show)
             idle = bound.channel == "rendezvous" and (bound.duplicates or bound.losses) and result.verdict == "holds"
-            faultless = _explored(loaded, replace(bound, duplicates=0, losses=0), show) if idle else None
+            faultless = _explore(loaded, replace(bound, duplicates=0, losses=0), show) if idle else None
         except UsageError as error:  # the model has no self-addressed messages, or none that its send can deliver
-            if bound.self_addressed == SELF[0]:
+            if bound.self_addressed == SELF_ADDRESSING_MODES[0]:
                 raise
             yield Cell(spec, switch, "not applicable", bound, note=str(error))
         except ModelError as error:  # a fault may lead a model out of its contract
@@ -214,21 +218,21 @@ def compute(
             if faultless is not None and faultless.transitions == result.transitions:
                 yield Cell(spec, switch, "not applicable", bound, note=NOTHING_IN_TRANSIT)
             else:
-                yield cell_of(spec, switch, result)
+                yield result_to_cell(spec, switch, result)
 
 
-def _explored(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress], None]) -> Result:
-    limits = Limits(states=MOST_STATES)
-    question = Question(ModelCalls(loaded, bound), bound, JUDGED, search=BY_STATES, limits=limits)
-    result = examine(question, on_progress)
+def _explore(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress], None]) -> Result:
+    limits = Limits(states=MAX_STATES)
+    problem = Problem(ModelCalls(loaded, bound), bound, PROPERTIES, search=STATE_SEARCH, limits=limits)
+    result = model_check(problem, on_progress)
     if result.verdict == "holds":
-        result = add_sending(question, result, on_progress)
+        result = add_sending_report(problem, result, on_progress)
         raise_if_interrupted(result.sending.stopped if result.sending else None)
     raise_if_interrupted(result.stopped)
     return result
 
 
-def cell_of(model: str, switch: str, result: Result) -> Cell:
+def result_to_cell(model: str, switch: str, result: Result) -> Cell:
     """Summarise the result of an exploration as a cell."""
     bound = result.bounds
     violated = [p for p in result.properties if p.verdict == "violated"]
@@ -248,35 +252,35 @@ def cell_of(model: str, switch: str, result: Result) -> Cell:
     return Cell(model, switch, verdict, bound, worst.name, worst.trace_length, loop, "; ".join(notes))
 
 
-def table_lines(table: Table) -> list[Text]:
+def format_assumptions(table: Table) -> list[Text]:
     """Format the table for the terminal: a line for each model, then the legend."""
-    rows: list[list[str | Text]] = [["", "made for", "sends", *HEADS]]
+    rows: list[list[str | Text]] = [["", "made for", "sends", *COLUMN_TITLES]]
     for model in table.models:
-        cells = table.of(model)
-        verdicts = [_styled(cells.get(switch)) for switch in SWITCHES]
+        cells = table.get_row(model)
+        verdicts = [_format_styled_cell(cells.get(switch)) for switch in SWITCHES]
         made_for = cells["crash"].bound.channel if "crash" in cells else ""
-        rows.append([model, made_for, _sends(cells.values()), *verdicts])
-    return [*aligned(rows), *_warnings(table), Text(), *(Text(f"  {line}") for line in LEGEND)]
+        rows.append([model, made_for, _format_sends(cells.values()), *verdicts])
+    return [*format_table(rows), *_warnings(table), Text(), *(Text(f"  {line}") for line in LEGEND)]
 
 
 def _warnings(table: Table) -> Iterator[Text]:
     """Yield a line for each model and warning, with the columns in which the properties hold despite it."""
     columns: dict[tuple[str, str], list[str]] = {}
-    heads = dict(zip(SWITCHES, HEADS, strict=True))
-    for cell in table.ordered():
+    heads = dict(zip(SWITCHES, COLUMN_TITLES, strict=True))
+    for cell in table.list_cells():
         if cell.verdict == "holds" and cell.note:
             columns.setdefault((cell.model, cell.note.partition(": ")[0]), []).append(heads[cell.switch])
     for (model, warning), names in columns.items():
         yield Text(f"warning: {model} ({', '.join(names)}): {warning}", style="yellow")
 
 
-def _sends(cells: Iterable[Cell]) -> str:
+def _format_sends(cells: Iterable[Cell]) -> str:
     bounds = [cell.bound for cell in cells]
     numbers = "/".join(dict.fromkeys(str(bound.sends) for bound in bounds))
     return f"{numbers} {bounds[0].dests}"
 
 
-def _styled(cell: Cell | None) -> Text:
+def _format_styled_cell(cell: Cell | None) -> Text:
     if cell is None:
         return Text("")
-    return Text(cell.text(), style=STYLES["violated" if cell.property else cell.verdict])
+    return Text(cell.format(), style=STYLES["violated" if cell.property else cell.verdict])

@@ -17,11 +17,11 @@ from ..bounds import Bounds
 from ..errors import EnvironmentProblem, PrecedeError, UsageError
 from ..formats import BENCH
 from ..portable import run_measured
-from ..progress import size_text
+from ..progress import format_bytes
 from ..stop_reason import raise_if_interrupted
 from ..version import VERSION
 
-SMALLEST = Bounds(processes=2, sends=1)
+BASELINE_BOUNDS = Bounds(processes=2, sends=1)
 
 
 @dataclass(frozen=True)
@@ -56,15 +56,15 @@ class ChildFailed(PrecedeError):
         self.exit_code = exit_code
 
 
-class Child(NamedTuple):
+class ChildResult(NamedTuple):
     """A finished child process: its JSON output, its wall-clock seconds and its peak memory in bytes."""
 
-    answer: dict[str, Any]
+    output: dict[str, Any]
     seconds: float
     peak_memory_bytes: int
 
 
-def machine() -> dict[str, Any]:
+def describe_machine() -> dict[str, Any]:
     """Describe the processor, system and software versions on which the benchmark runs."""
     cpu = platform.processor() or platform.machine()
     cpuinfo = Path("/proc/cpuinfo")
@@ -83,58 +83,58 @@ def machine() -> dict[str, Any]:
     }
 
 
-def check_command(model: str, bounds: Bounds, engine: str = "states") -> list[str]:
+def build_check_command(model: str, bounds: Bounds, engine: str = "states") -> list[str]:
     """Build the `precede check` command line to measure."""
     command = [sys.executable, "-m", "precede.checker.cli", "check", model, "--engine", engine]
     command += ["--processes", str(bounds.processes), "--sends", str(bounds.sends), "--dests", bounds.dests]
     return [*command, "--channel", bounds.channel, "--json", "-"]
 
 
-def run_child(command: Sequence[str], complete: bool = True) -> Child:
+def run_child(command: Sequence[str], complete: bool = True) -> ChildResult:
     """Run a command that prints a result as JSON. If it had to compile kernels, measure a second run instead.
 
     Raises ChildFailed if the command prints no result. With `complete`, raises UsageError if a property is violated,
     and EnvironmentProblem if the command explores less than the bound.
     """
-    from ..engine.compiled import kept_kernels
+    from ..engine.compiled import list_cached_kernels
 
-    compiled = kept_kernels()
-    child = _run(command)
-    if kept_kernels() != compiled:
-        child = _run(command)
-    if complete and child.answer.get("verdict") == "violated":
+    compiled = list_cached_kernels()
+    child = _run_timed(command)
+    if list_cached_kernels() != compiled:
+        child = _run_timed(command)
+    if complete and child.output.get("verdict") == "violated":
         raise UsageError(
-            f"{child.answer['model']} violates a property within this bound, where a search may end early: there is "
+            f"{child.output['model']} violates a property within this bound, where a search may end early: there is "
             "nothing to compare; choose a model or a bound that holds"
         )
-    if complete and not child.answer.get("complete"):
-        reason = child.answer.get("stopped") or "it left a property undecided"
+    if complete and not child.output.get("complete"):
+        reason = child.output.get("stopped") or "it left a property undecided"
         raise EnvironmentProblem(f"the measured process did not explore the whole bound: {reason}")
     return child
 
 
-def _run(command: Sequence[str]) -> Child:
+def _run_timed(command: Sequence[str]) -> ChildResult:
     with TemporaryFile() as output, TemporaryFile("w+", errors="backslashreplace") as errors:
         code, seconds, peak = run_measured(command, stdout=output, stderr=errors)
         output.seek(0)
         errors.seek(0)
         text, lines = output.read(), errors.read().splitlines()
     if text:
-        return Child(json.loads(text), seconds, peak)
+        return ChildResult(json.loads(text), seconds, peak)
     line = lines[-1].removeprefix("precede: ") if lines else f"the measured process ended with {code}"
     raise ChildFailed(line, code if code > 0 else EnvironmentProblem.exit_code)
 
 
 def measure_precede(model: str, bounds: Bounds) -> Measurement:
     """Measure `precede check`."""
-    smallest = run_child(check_command(model, SMALLEST))
-    child = run_child(check_command(model, bounds))
-    states = child.answer["distinct_states"]
+    smallest = run_child(build_check_command(model, BASELINE_BOUNDS))
+    child = run_child(build_check_command(model, bounds))
+    states = child.output["distinct_states"]
     return Measurement(
         model,
         "precede",
         states,
-        child.answer["transitions"],
+        child.output["transitions"],
         round(child.seconds, 3),
         child.peak_memory_bytes,
         round((child.peak_memory_bytes - smallest.peak_memory_bytes) / states, 1),
@@ -163,25 +163,25 @@ def measure_tlc(
 def as_json(measurements: Sequence[Measurement], bounds: Bounds) -> dict[str, Any]:
     """Return the benchmark as a JSON object."""
     rows = [asdict(m) | {"states_per_second": round(m.states_per_second)} for m in measurements]
-    return BENCH.document(machine=machine(), bounds=bounds.as_json(), measurements=rows)
+    return BENCH.document(machine=describe_machine(), bounds=bounds.as_json(), measurements=rows)
 
 
-def table(measurements: Sequence[Measurement]) -> list[list[str]]:
+def table_rows(measurements: Sequence[Measurement]) -> list[list[str]]:
     """Return the rows that `precede bench` prints; `times TLC` is the ratio of distinct states per second."""
     rates = {(m.model, m.tool.split()[0]): m.states_per_second for m in measurements if m.tool != "precede"}
     peers = list(dict.fromkeys(peer for _, peer in rates))
     times = [f"times {peer}" for peer in peers]
     rows = [["", "", "distinct states", "seconds", "states/s", *times, "peak memory", "bytes/state"]]
     for m in measurements:
-        theirs = [rates.get((m.model, peer)) if m.tool == "precede" else None for peer in peers]
+        peer_rates = [rates.get((m.model, peer)) if m.tool == "precede" else None for peer in peers]
         rows.append([
             m.model,
             m.tool,
             f"{m.distinct_states:,}",
             f"{m.seconds:,.1f}",
             f"{m.states_per_second:,.0f}",
-            *("" if rate is None else f"{m.states_per_second / rate:.1f}" for rate in theirs),
-            "" if m.peak_memory_bytes is None else size_text(m.peak_memory_bytes),
+            *("" if rate is None else f"{m.states_per_second / rate:.1f}" for rate in peer_rates),
+            "" if m.peak_memory_bytes is None else format_bytes(m.peak_memory_bytes),
             "" if m.bytes_per_state is None else f"{m.bytes_per_state:.0f}",
         ])  # fmt: skip
     return rows

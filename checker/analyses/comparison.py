@@ -14,20 +14,20 @@ from precede.models import Fact, Packet
 
 from ..bounds import Bounds
 from ..calls import ModelCalls
-from ..calls.packet_size import size_of
+from ..calls.packet_size import packet_size
 from ..engine import Limits
 from ..errors import UsageError
-from ..exploration import examine
+from ..exploration import model_check
 from ..loading import LoadedModel
 from ..progress import Progress
 from ..properties import UserProperty
-from ..question import BY_STATES, Question
+from ..question import STATE_SEARCH, Problem
 from ..result import Result, Schedule
 from ..run import Run
-from .joint_run import SIDES, Both, Parted, SideBySide, part
+from .joint_run import SIDES, Diverged, Pair, ProductModel, project_packet
 
-ON_COPIES = ("facts", "units", "bytes")
-STORED = "state facts"
+PACKET_MEASURES = ("facts", "units", "bytes")
+STATE_FACTS = "state facts"
 DELIVERIES = "deliveries"
 CHANNELS_BY_STRENGTH = ("unordered", "fifo-arrival", "fifo", "fifo-delivery", "rendezvous")
 
@@ -42,7 +42,7 @@ class Difference:
 
 
 @dataclass(frozen=True)
-class Compared:
+class MeasureComparison:
     """One measure compared over `count` copies or local states.
 
     `equal` counts the cases in which both algorithms agree, and `means` has the mean of each. Counts are None if they
@@ -64,13 +64,13 @@ class Comparison:
     calls: ModelCalls
     """Calls of the combined model, for recording traces."""
     copies: int
-    takes: dict[str, Difference]
+    exclusive_deliveries: dict[str, Difference]
     """For each side, the deliveries that only it allows.
 
     They are counted only on unordered channels. On ordered ones the engine also tries packets that the channel holds
     back.
     """
-    compared: dict[str, Compared | None]
+    measures: dict[str, MeasureComparison | None]
     """The comparisons of facts, state facts, units and bytes; None if a model does not define the measure."""
     distinct_states: int | None
     stopped: str | None
@@ -85,8 +85,8 @@ class Comparison:
 
     def differences(self) -> list[tuple[str, str, Difference]]:
         """Return (measure or "deliveries", side that has more, difference) for each difference with a run."""
-        found = [(DELIVERIES, side, self.takes[side]) for side in SIDES]
-        found += [(what, side, c.more[side]) for what, c in self.compared.items() if c for side in SIDES]
+        found = [(DELIVERIES, side, self.exclusive_deliveries[side]) for side in SIDES]
+        found += [(measure, side, c.more[side]) for measure, c in self.measures.items() if c for side in SIDES]
         return [entry for entry in found if entry[2].schedule is not None]
 
     def first_difference(self) -> tuple[str, str, Difference] | None:
@@ -96,7 +96,7 @@ class Comparison:
         return min(same_kind, key=lambda entry: len(entry[2].schedule or ()), default=None)
 
 
-def compare(
+def compare_models(
     a: LoadedModel,
     b: LoadedModel,
     bounds: Bounds,
@@ -109,10 +109,12 @@ def compare(
     Raises UsageError if the two cannot run side by side, and ModelError if one of them fails.
     """
     _require_comparable(a, b, bounds)
-    calls = joint_calls(a, b, bounds)
+    calls = build_product_calls(a, b, bounds)
     recorder = Recorder(calls)
-    result = examine(Question(calls, bounds, recorder.properties(), search=BY_STATES, limits=limits), on_progress)
-    return recorder.comparison(result)
+    result = model_check(
+        Problem(calls, bounds, recorder.build_properties(), search=STATE_SEARCH, limits=limits), on_progress
+    )
+    return recorder.build_comparison(result)
 
 
 def common_load(*models: LoadedModel) -> str:
@@ -129,9 +131,9 @@ def common_channel(*models: LoadedModel) -> str:
     return max((loaded.model.channel for loaded in models), key=CHANNELS_BY_STRENGTH.index)
 
 
-def joint_calls(a: LoadedModel, b: LoadedModel, bounds: Bounds) -> ModelCalls:
+def build_product_calls(a: LoadedModel, b: LoadedModel, bounds: Bounds) -> ModelCalls:
     """Return the call interface of the product of both models."""
-    model = SideBySide(ModelCalls(a, bounds), ModelCalls(b, bounds))
+    model = ProductModel(ModelCalls(a, bounds), ModelCalls(b, bounds))
     return ModelCalls(LoadedModel(f"{a.name} and {b.name}", model, {}, a.built_in and b.built_in), bounds)
 
 
@@ -155,21 +157,21 @@ class Tally:
     """Running totals for one measure."""
 
     def __init__(self, known: bool) -> None:
-        self.known = known
+        self.is_defined = known
         self.count = 0
         self.equal = 0
         self.totals = dict.fromkeys(SIDES, 0)
         self.more = dict.fromkeys(SIDES, 0)
 
-    def add(self, values: Both | None) -> None:
+    def add(self, values: Pair | None) -> None:
         """Add one case. None means that a model does not define the measure."""
-        self.known = self.known and values is not None
+        self.is_defined = self.is_defined and values is not None
         if values is None:
             return
         self.count += 1
         self.equal += values.a == values.b
-        for side, mine in zip(SIDES, values, strict=True):
-            self.totals[side] += mine if isinstance(mine, int) else len(mine)
+        for side, own in zip(SIDES, values, strict=True):
+            self.totals[side] += own if isinstance(own, int) else len(own)
             self.more[side] += has_more(values, side)
 
 
@@ -182,17 +184,18 @@ class Recorder:
 
     def __init__(self, calls: ModelCalls) -> None:
         self.calls = calls
-        assert isinstance(calls.model, SideBySide)
+        assert isinstance(calls.model, ProductModel)
         self.sides = {"a": calls.model.a, "b": calls.model.b}
         has_facts = all(side.has_facts() for side in self.sides.values())
         self.tallies = {
-            what: Tally(has_facts or what in ("units", "bytes")) for what in ("facts", STORED, "units", "bytes")
+            measure: Tally(has_facts or measure in ("units", "bytes"))
+            for measure in ("facts", STATE_FACTS, "units", "bytes")
         }
-        self.parted = dict.fromkeys(SIDES, 0)
-        self.all_occur = calls.bounds.channel in ("unordered", "fifo-arrival")
-        self._known: dict[tuple[str, Any], Both | None] = {}
+        self.divergences = dict.fromkeys(SIDES, 0)
+        self.all_reachable = calls.bounds.channel in ("unordered", "fifo-arrival")
+        self._cache: dict[tuple[str, Any], Pair | None] = {}
 
-    def properties(self) -> tuple[UserProperty, ...]:
+    def build_properties(self) -> tuple[UserProperty, ...]:
         """Return two recording properties, which always hold, and one that fails for each kind of difference."""
         copies, states, steps = (frozenset({name}) for name in ("packet", "state", "after"))
         found = [
@@ -201,134 +204,142 @@ class Recorder:
         ]
         for side in SIDES:
             found.append(
-                UserProperty(_name(DELIVERIES, side), "step", steps, self._not_parted(side), for_each_past=True)
+                UserProperty(
+                    _property_name(DELIVERIES, side), "step", steps, self._does_not_diverge(side), for_each_past=True
+                )
             )
-            found.append(UserProperty(_name(STORED, side), "state", states, self._stores_no_more(side)))
-            for what in ON_COPIES:
-                found.append(UserProperty(_name(what, side), "packet", copies, self._carries_no_more(what, side)))
+            found.append(UserProperty(_property_name(STATE_FACTS, side), "state", states, self._stores_no_more(side)))
+            for measure in PACKET_MEASURES:
+                found.append(
+                    UserProperty(_property_name(measure, side), "packet", copies, self._carries_no_more(measure, side))
+                )
         return tuple(found)
 
-    def values(self, what: str, of: Packet | Both) -> Both | None:
+    def measure_both(self, measure: str, item: Packet | Pair) -> Pair | None:
         """Return both algorithms' values of a measure for a copy or a state; None if one does not define it."""
-        if not self.tallies[what].known:
+        if not self.tallies[measure].is_defined:
             return None
-        if (what, of) not in self._known:
-            both = Both(*(self._value(what, side, of) for side in SIDES))
-            self._known[what, of] = None if None in both else both
-        return self._known[what, of]
+        if (measure, item) not in self._cache:
+            both = Pair(*(self._measure_side(measure, side, item) for side in SIDES))
+            self._cache[measure, item] = None if None in both else both
+        return self._cache[measure, item]
 
-    def _value(self, what: str, side: str, of: Packet | Both) -> frozenset[Fact] | int | None:
+    def _measure_side(self, measure: str, side: str, item: Packet | Pair) -> frozenset[Fact] | int | None:
         calls = self.sides[side]
-        if isinstance(of, Both):
-            return calls.facts_of_state(getattr(of, side))
-        if what == "facts":
-            return calls.facts_of_packet(part(of, side))
-        return size_of(calls.model, what, part(of, side))
+        if isinstance(item, Pair):
+            return calls.facts_of_state(getattr(item, side))
+        if measure == "facts":
+            return calls.facts_of_packet(project_packet(item, side))
+        return packet_size(calls.model, measure, project_packet(item, side))
 
     def _record_copy(self, packet: Packet) -> bool:
-        for what in ON_COPIES:
-            self.tallies[what].add(self.values(what, packet))
+        for measure in PACKET_MEASURES:
+            self.tallies[measure].add(self.measure_both(measure, packet))
         return True
 
-    def _record_state(self, state: Both | Parted) -> bool:
-        if isinstance(state, Both):
-            self.tallies[STORED].add(self.values(STORED, state))
+    def _record_state(self, state: Pair | Diverged) -> bool:
+        if isinstance(state, Pair):
+            self.tallies[STATE_FACTS].add(self.measure_both(STATE_FACTS, state))
         return True
 
-    def _carries_no_more(self, what: str, side: str) -> Callable[..., bool]:
-        return lambda packet: not has_more(self.values(what, packet), side)
+    def _carries_no_more(self, measure: str, side: str) -> Callable[..., bool]:
+        return lambda packet: not has_more(self.measure_both(measure, packet), side)
 
     def _stores_no_more(self, side: str) -> Callable[..., bool]:
-        return lambda state: isinstance(state, Parted) or not has_more(self.values(STORED, state), side)
+        return lambda state: isinstance(state, Diverged) or not has_more(self.measure_both(STATE_FACTS, state), side)
 
-    def _not_parted(self, side: str) -> Callable[..., bool]:
-        def judge(after: Both | Parted) -> bool:
-            parted = isinstance(after, Parted) and after.taken_by == side
-            self.parted[side] += parted
+    def _does_not_diverge(self, side: str) -> Callable[..., bool]:
+        def check(after: Pair | Diverged) -> bool:
+            parted = isinstance(after, Diverged) and after.taken_by == side
+            self.divergences[side] += parted
             return not parted
 
-        return judge
+        return check
 
-    def comparison(self, result: Result) -> Comparison:
+    def build_comparison(self, result: Result) -> Comparison:
         """Build the comparison after the exploration has ended with `result`."""
         runs = {p.name: p.witness.schedule for p in result.properties if p.witness}
         return Comparison(
             calls=self.calls,
             copies=result.packets or 0,
-            takes={s: self._difference(DELIVERIES, s, self._counted(self.parted[s]), runs) for s in SIDES},
-            compared={what: self._compared(what, runs) for what in self.tallies},
+            exclusive_deliveries={
+                s: self._build_difference(DELIVERIES, s, self._count_if_exact(self.divergences[s]), runs) for s in SIDES
+            },
+            measures={measure: self._compare_measure(measure, runs) for measure in self.tallies},
             distinct_states=result.distinct_states,
             stopped=None if result.complete else result.stopped,
             seconds=result.seconds,
             delivers=result.judged is None or result.judged.deliveries > 0,
         )
 
-    def _counted(self, count: int) -> int | None:
-        return count if self.all_occur or not count else None
+    def _count_if_exact(self, count: int) -> int | None:
+        return count if self.all_reachable or not count else None
 
-    def _compared(self, what: str, runs: dict[str, Schedule]) -> Compared | None:
-        tally = self.tallies[what]
-        if not tally.known:
+    def _compare_measure(self, measure: str, runs: dict[str, Schedule]) -> MeasureComparison | None:
+        tally = self.tallies[measure]
+        if not tally.is_defined:
             return None
-        counted = self.all_occur or what in ON_COPIES
-        more = {s: self._difference(what, s, tally.more[s] if counted else None, runs) for s in SIDES}
+        counted = self.all_reachable or measure in PACKET_MEASURES
+        more = {s: self._build_difference(measure, s, tally.more[s] if counted else None, runs) for s in SIDES}
         if not counted:
-            return Compared(None, None, None, more)
+            return MeasureComparison(None, None, None, more)
         means = [tally.totals[side] / max(tally.count, 1) for side in SIDES]
-        return Compared(tally.count, tally.equal, (means[0], means[1]), more)
+        return MeasureComparison(tally.count, tally.equal, (means[0], means[1]), more)
 
-    def _difference(self, what: str, side: str, cases: int | None, runs: dict[str, Schedule]) -> Difference:
-        schedule = runs.get(_name(what, side))
-        return Difference(cases, schedule, "" if schedule is None else self._explained(what, side, schedule))
+    def _build_difference(self, measure: str, side: str, cases: int | None, runs: dict[str, Schedule]) -> Difference:
+        schedule = runs.get(_property_name(measure, side))
+        return Difference(
+            cases, schedule, "" if schedule is None else self._explain_difference(measure, side, schedule)
+        )
 
-    def _explained(self, what: str, side: str, schedule: Schedule) -> str:
+    def _explain_difference(self, measure: str, side: str, schedule: Schedule) -> str:
         """Describe the difference at the end of the run."""
         run = Run(self.calls, self.calls.bounds)
         taken = [run.apply(event) for event in schedule][-1]
-        mine, other = self._names(side)
-        if what == DELIVERIES:
+        own, other = self._side_names(side)
+        if measure == DELIVERIES:
             assert taken.taken is not None and isinstance(taken.taken.packet, Packet)
-            return f"{mine} delivers {_copy(taken.taken.packet)}, {other} makes it wait"
+            return f"{own} delivers {_describe_copy(taken.taken.packet)}, {other} makes it wait"
         subjects: list[Any] = [state for _, state in taken.states]
-        if what in ON_COPIES:
+        if measure in PACKET_MEASURES:
             subjects = [transit.packet for transit in taken.transmitted]
-        subject = next(found for found in subjects if has_more(self.values(what, found), side))
-        values = self.values(what, subject)
+        subject = next(found for found in subjects if has_more(self.measure_both(measure, found), side))
+        values = self.measure_both(measure, subject)
         assert values is not None
-        more, less = ordered(values, side)
-        where = f"process {taken.states[0][0]}" if what == STORED else _copy(subject)
+        more, less = own_and_other(values, side)
+        where = f"process {taken.states[0][0]}" if measure == STATE_FACTS else _describe_copy(subject)
         if isinstance(more, frozenset):
-            return f"{where} in {mine}, not in {other}: {_facts(more - less)}"
-        return f"{where} has {more} {what} in {mine}, {less} in {other}"
+            return f"{where} in {own}, not in {other}: {_describe_facts(more - less)}"
+        return f"{where} has {more} {measure} in {own}, {less} in {other}"
 
-    def _names(self, side: str) -> tuple[str, str]:
+    def _side_names(self, side: str) -> tuple[str, str]:
         """Return the display names of this side and of the other."""
         names = {s: calls.loaded.name for s, calls in self.sides.items()}
         if names["a"] == names["b"]:
             names = {s: f"{name} ({s.upper()})" for s, name in names.items()}
-        return ordered(Both(names["a"], names["b"]), side)
+        return own_and_other(Pair(names["a"], names["b"]), side)
 
 
-def ordered(values: Both, side: str) -> tuple[Any, Any]:
+def own_and_other(values: Pair, side: str) -> tuple[Any, Any]:
     """Return the value of this side, and that of the other."""
     return (values.a, values.b) if side == "a" else (values.b, values.a)
 
 
-def has_more(values: Both | None, side: str) -> bool:
+def has_more(values: Pair | None, side: str) -> bool:
     """Return whether this side has a fact that the other lacks, or the larger size."""
     if values is None:
         return False
-    mine, other = ordered(values, side)
-    return bool(mine - other) if isinstance(mine, frozenset) else bool(mine > other)
+    own, other = own_and_other(values, side)
+    return bool(own - other) if isinstance(own, frozenset) else bool(own > other)
 
 
-def _name(what: str, side: str) -> str:
-    return f"no more {what} in {side}"
+def _property_name(measure: str, side: str) -> str:
+    return f"no more {measure} in {side}"
 
 
-def _copy(packet: Packet) -> str:
+def _describe_copy(packet: Packet) -> str:
     return f"the copy of {packet.message.sender}.{packet.message.number} to {packet.to}"
 
 
-def _facts(facts: Iterable[Fact]) -> str:
+def _describe_facts(facts: Iterable[Fact]) -> str:
     return ", ".join(f"{sender}.{number} is outstanding at {d}" for (sender, number), d in sorted(facts))

@@ -10,9 +10,9 @@ from rich.text import Text
 from ..errors import HOLDS, INCOMPLETE
 from ..formats import COMPARE
 from ..loading import LoadedModel
-from ..question import Question
-from ..report import aligned, assumptions
-from ..trace import record
+from ..question import Problem
+from ..report import describe_bounds, format_table
+from ..trace import record_trace
 from .comparison import Comparison, Difference
 from .sizes import NO_SIZE
 
@@ -23,11 +23,13 @@ NOTHING_DELIVERED = "neither of the two ever delivers a message, so equal delive
 class ComparisonReport:
     """The output of `precede compare`. `traces` has a shortest run for each (measure, side that has more)."""
 
-    def __init__(self, problem: Question, models: tuple[LoadedModel, LoadedModel], comparison: Comparison) -> None:
+    def __init__(self, problem: Problem, models: tuple[LoadedModel, LoadedModel], comparison: Comparison) -> None:
         self.bounds, self.models, self.comparison = problem.bounds, models, comparison
         self.exit_code = HOLDS if comparison.complete and comparison.copies else INCOMPLETE
         self.traces = {
-            (measure, side): record(comparison.calls, self.bounds, difference.schedule or (), source="precede compare")
+            (measure, side): record_trace(
+                comparison.calls, self.bounds, difference.schedule or (), source="precede compare"
+            )
             for measure, side, difference in comparison.differences()
         }
         self.notes = list(problem.notes)
@@ -38,19 +40,21 @@ class ComparisonReport:
         """Yield the models, the bound, the table, and a shortest run to each kind of difference."""
         found = self.comparison
         yield from (Text(f"{side}: {_describe(model)}") for side, model in zip("AB", self.models, strict=True))
-        yield Text(assumptions(self.bounds))
+        yield Text(describe_bounds(self.bounds))
         if found.stopped:
             yield Text(f"incomplete: {found.stopped}; more differences may exist", style="bold yellow")
         rows = [["", "compared", "equal", "A more", "B more", "mean of A", "mean of B"]]
-        rows.append(["deliveries", "", "", *(_format_count(found.takes[side].cases) for side in "ab"), "", ""])
-        for measure, compared in found.compared.items():
+        rows.append(
+            ["deliveries", "", "", *(_format_count(found.exclusive_deliveries[side].cases) for side in "ab"), "", ""]
+        )
+        for measure, compared in found.measures.items():
             if compared is None:
                 rows.append([measure, NO_SIZE if measure in ("units", "bytes") else "not applicable", *[""] * 5])
                 continue
             means = [f"{mean:.2f}" for mean in compared.means] if compared.means else ["", ""]
             counts = compared.count, compared.equal, *(compared.more[side].cases for side in "ab")
             rows.append([measure, *map(_format_count, counts), *means])
-        yield from (Text(), *aligned(rows, right=range(1, 7)))
+        yield from (Text(), *format_table(rows, right=range(1, 7)))
         yield Text(f"  {found.copies:,} distinct copies compared for facts, units and bytes; {found.seconds:.2f} s")
         if found.distinct_states is not None:
             yield Text(f"  over {found.distinct_states:,} distinct global states of both side by side")
@@ -64,7 +68,7 @@ class ComparisonReport:
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede compare`."""
         found, compared = self.comparison, {}
-        for measure, values in found.compared.items():
+        for measure, values in found.measures.items():
             mean_a, mean_b = (values.means if values else None) or (None, None)
             compared[measure.replace(" ", "_")] = values and {
                 "count": values.count,
@@ -89,7 +93,7 @@ class ComparisonReport:
             exit_code=self.exit_code,
             distinct_states=found.distinct_states,
             copies=found.copies,
-            deliveries=dict(self._difference_fields("deliveries", found.takes)),
+            deliveries=dict(self._difference_fields("deliveries", found.exclusive_deliveries)),
             **compared,
             seconds=round(found.seconds, 3),
             notes=self.notes,

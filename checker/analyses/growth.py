@@ -13,15 +13,15 @@ from typing import Any
 from ..bounds import Bounds
 from ..errors import HOLDS, USAGE, PrecedeError
 from ..formats import GROWTH
-from ..progress import size_text
+from ..progress import format_bytes
 from . import benchmark
-from .benchmark import machine, run_child
+from .benchmark import describe_machine, run_child
 
 ENGINES = ("histories", "histories by symmetry", "states", "tlc")
 
 
 @dataclass(frozen=True)
-class Row:
+class GrowthRow:
     """The measurement of one engine at one bound. `objects` counts local states for histories, else global states;
     `steps` counts compatible pairs, or transitions. A stopped search has the counts so far.
 
@@ -47,7 +47,7 @@ class Row:
         return self.explored or self.verdict in ("holds", "violated")
 
 
-def grow(
+def measure_growth(
     model: str,
     readings: Sequence[str],
     bounds: Bounds,
@@ -56,14 +56,14 @@ def grow(
     on_text: Callable[[str], None],
     first: int = 1,
     rounds: int = 1,
-) -> Iterator[Row]:
+) -> Iterator[GrowthRow]:
     """Measure each engine with `first` to `bounds.sends` sends, alternating the engines over `rounds` rounds.
 
     An engine that exceeds `seconds`, fails or does not apply is skipped for larger bounds.
     """
     stopped: set[str] = set()
     for sends in range(first, bounds.sends + 1):
-        measured: dict[str, list[Row]] = {engine: [] for engine in engines}
+        measured: dict[str, list[GrowthRow]] = {engine: [] for engine in engines}
         for left in reversed(range(rounds)):
             for engine in engines:
                 if engine in stopped:
@@ -75,42 +75,42 @@ def grow(
                     stopped.add(engine)
                     yield row
                 elif not left:
-                    yield _of_rounds(measured[engine])
+                    yield _combine_rounds(measured[engine])
 
 
-def _of_rounds(rows: Sequence[Row]) -> Row:
+def _combine_rounds(rows: Sequence[GrowthRow]) -> GrowthRow:
     """Combine the rows of all rounds: the median of the seconds, and the maximum of the memory."""
     seconds = round(median(row.seconds for row in rows if row.seconds is not None), 2)
     memory = max((row.peak_memory_bytes for row in rows if row.peak_memory_bytes is not None), default=None)
     return replace(rows[-1], seconds=seconds, peak_memory_bytes=memory)
 
 
-def _measure(model: str, readings: Sequence[str], bounds: Bounds, engine: str, seconds: float) -> Row:
+def _measure(model: str, readings: Sequence[str], bounds: Bounds, engine: str, seconds: float) -> GrowthRow:
     try:
         if engine == "tlc":
             return _measure_tlc(model, readings, bounds, seconds)
-        child = run_child(check_command(model, readings, bounds, engine, seconds), complete=False)
+        child = run_child(build_check_command(model, readings, bounds, engine, seconds), complete=False)
     except PrecedeError as error:
         verdict = "not applicable" if error.exit_code == USAGE else "failed"
-        return Row(bounds.sends, engine, verdict, None, None, None, None, str(error), error.exit_code)
-    answer = child.answer
+        return GrowthRow(bounds.sends, engine, verdict, None, None, None, None, str(error), error.exit_code)
+    output = child.output
     by_histories = engine != "states"
-    return Row(
+    return GrowthRow(
         bounds.sends,
         engine,
-        answer["verdict"],
-        answer["local_states" if by_histories else "distinct_states"],
-        answer["pairs" if by_histories else "transitions"],
+        output["verdict"],
+        output["local_states" if by_histories else "distinct_states"],
+        output["pairs" if by_histories else "transitions"],
         round(child.seconds, 2),
         child.peak_memory_bytes,
-        answer["stopped"] if answer["verdict"] == "incomplete" else None,
-        explored=answer["stopped"] is None,
+        output["stopped"] if output["verdict"] == "incomplete" else None,
+        explored=output["stopped"] is None,
     )
 
 
-def check_command(model: str, readings: Sequence[str], bounds: Bounds, engine: str, seconds: float) -> list[str]:
+def build_check_command(model: str, readings: Sequence[str], bounds: Bounds, engine: str, seconds: float) -> list[str]:
     """Build the `precede check` command line to measure."""
-    command = [*benchmark.check_command(model, bounds, engine.split()[0]), "--time-limit", f"{seconds:g}"]
+    command = [*benchmark.build_check_command(model, bounds, engine.split()[0]), "--time-limit", f"{seconds:g}"]
     if engine.endswith("symmetry"):
         command.append("--symmetry")
     for reading in readings:
@@ -118,7 +118,7 @@ def check_command(model: str, readings: Sequence[str], bounds: Bounds, engine: s
     return command
 
 
-def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: float) -> Row:
+def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: float) -> GrowthRow:
     from ..loading import load_model
     from ..properties import select_properties
     from ..tlc import run_tlc
@@ -128,12 +128,12 @@ def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: f
     found = run_tlc(model, loaded.readings, bounds, properties, workers=2, time_limit=seconds)
     stopped = (found.stopped or "it was stopped") if found.verdict == "incomplete" else None
     states, transitions, taken = found.distinct_states, found.transitions, round(found.seconds, 2)
-    return Row(
+    return GrowthRow(
         bounds.sends, "tlc", found.verdict, states, transitions, taken, None, stopped, explored=found.stopped is None
     )
 
 
-def table(rows: Sequence[Row]) -> list[list[str]]:
+def table_rows(rows: Sequence[GrowthRow]) -> list[list[str]]:
     """Return the rows that `precede growth` prints. `growth` is the ratio of objects to those with one send less, and
     `factor` is the speed-up over the explicit-state engine."""
     objects = {(row.sends, row.engine): row.objects for row in rows}
@@ -151,17 +151,17 @@ def table(rows: Sequence[Row]) -> list[list[str]]:
             "" if row.steps is None else f"{row.steps:,}",
             "" if row.seconds is None else f"{row.seconds:.1f} s",
             f"{beside / row.seconds:.1f} x" if beside and row.seconds else "",
-            "" if row.peak_memory_bytes is None else size_text(row.peak_memory_bytes),
+            "" if row.peak_memory_bytes is None else format_bytes(row.peak_memory_bytes),
         ])  # fmt: skip
     return lines
 
 
 def as_json(
-    model: str, readings: Sequence[str], bounds: Bounds, rows: Sequence[Row], rounds: int = 1
+    model: str, readings: Sequence[str], bounds: Bounds, rows: Sequence[GrowthRow], rounds: int = 1
 ) -> dict[str, Any]:
     """Return the versioned JSON object of `precede growth --json`."""
     return GROWTH.document(
-        machine=machine(),
+        machine=describe_machine(),
         model=model,
         readings=list(readings),
         bounds=bounds.as_json(),

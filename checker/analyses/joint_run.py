@@ -17,23 +17,23 @@ from ..calls import ModelCalls
 SIDES = ("a", "b")
 
 
-class Both(NamedTuple):
+class Pair(NamedTuple):
     """The states of one process, or the control information of one copy, in the two algorithms."""
 
     a: Any
     b: Any
 
 
-class Parted(NamedTuple):
+class Diverged(NamedTuple):
     """The state of a process at which only the algorithm `taken_by` accepted `packet`; the other made it wait."""
 
     taken_by: str
-    before: Both
+    before: Pair
     packet: Packet
 
 
 @dataclass(frozen=True)
-class SideBySide(Model):
+class ProductModel(Model):
     """Two direct algorithms (without buffers, relays or signals) that run in lockstep."""
 
     title = "two algorithms side by side"
@@ -44,34 +44,34 @@ class SideBySide(Model):
 
     def start(self, me: int, processes: int) -> State:
         """Return the pair of initial states."""
-        return Both(self.a.start(me), self.b.start(me))
+        return Pair(self.a.start(me), self.b.start(me))
 
-    def send(self, state: Both | Parted, message: Message) -> list[Step]:
+    def send(self, state: Pair | Diverged, message: Message) -> list[Step]:
         """Let both send, in every combination of their alternatives; each packet carries both control values."""
-        if isinstance(state, Parted):
+        if isinstance(state, Diverged):
             return []
         steps = []
         for a in self.a.send(state.a, message):
             for b in self.b.send(state.b, message):
                 of_b = {packet.to: packet.control for packet in b.packets}
-                packets = tuple(p._replace(control=Both(p.control, of_b[p.to])) for p in a.packets)
-                steps.append(Step(Both(a.state, b.state), packets))
+                packets = tuple(p._replace(control=Pair(p.control, of_b[p.to])) for p in a.packets)
+                steps.append(Step(Pair(a.state, b.state), packets))
         return steps
 
-    def receive(self, state: Both | Parted, packet: Packet) -> list[Step]:
+    def receive(self, state: Pair | Diverged, packet: Packet) -> list[Step]:
         """Let both receive the packet. If only one accepts it, the process diverges and stops."""
-        if isinstance(state, Parted):
+        if isinstance(state, Diverged):
             return []
-        a = self.a.receive(state.a, part(packet, "a"))
-        b = self.b.receive(state.b, part(packet, "b"))
+        a = self.a.receive(state.a, project_packet(packet, "a"))
+        b = self.b.receive(state.b, project_packet(packet, "b"))
         delivered = (packet.message,)
         if a and b:
-            return [Step(Both(x.state, y.state), (), delivered) for x in a for y in b]
+            return [Step(Pair(x.state, y.state), (), delivered) for x in a for y in b]
         if not a and not b:
             return []
-        return [Step(Parted("a" if a else "b", state, packet), (), delivered)]
+        return [Step(Diverged("a" if a else "b", state, packet), (), delivered)]
 
 
-def part(packet: Packet, side: str) -> Packet:
+def project_packet(packet: Packet, side: str) -> Packet:
     """Return the packet as algorithm `side` sees it."""
     return packet._replace(control=getattr(packet.control, side))

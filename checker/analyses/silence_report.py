@@ -11,23 +11,23 @@ from rich.text import Text
 
 from ..errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE
 from ..formats import SILENCE
-from ..question import Question
-from ..report import aligned, assumptions
+from ..question import Problem
+from ..report import describe_bounds, format_table
 from ..trace import Trace
-from .silence import Silence
+from .silence import StarvationResult
 
 
-def conclusion(found: Silence) -> str:
+def format_conclusion(result: StarvationResult) -> str:
     """Summarise the result in one sentence."""
-    if found.is_endless:
+    if result.is_endless:
         return "a process can stay silent for ever"
-    if found.stopped:
+    if result.stopped:
         return "no endless silence was found so far"
-    if not found.rounds[-1]:
+    if not result.rounds[-1]:
         return "within this bound, every message is transmitted at once"
-    if found.grows:
+    if result.grows:
         return "within this bound, every silence ends once the others stop sending, but their sends prolong it"
-    unaffected = ", and the others' sends do not prolong the longest" if len(found.rounds) > 1 else ""
+    unaffected = ", and the others' sends do not prolong the longest" if len(result.rounds) > 1 else ""
     return f"within this bound, every silence ends{unaffected}"
 
 
@@ -35,8 +35,8 @@ def conclusion(found: Silence) -> str:
 class SilenceReport:
     """The result of `check --silence`."""
 
-    problem: Question
-    result: Silence
+    problem: Problem
+    result: StarvationResult
 
     @property
     def trace(self) -> Trace | None:
@@ -55,13 +55,13 @@ class SilenceReport:
         problem, found = self.problem, self.result
         loaded, title = problem.calls.loaded, problem.calls.model.title
         yield Text(f"{loaded.name}: {title}" if title else loaded.name)
-        yield Text(f"a process wants to send after any run of {assumptions(problem.bounds)}\n")
+        yield Text(f"a process wants to send after any run of {describe_bounds(problem.bounds)}\n")
         at_least = "at least " if found.stopped else ""
         rows = [
             [str(k), "for ever" if rounds == inf else f"{at_least}{rounds}"] for k, rounds in enumerate(found.rounds)
         ]
-        yield from aligned([["further sends of the others", "longest silence in rounds"], *rows], right=[0, 1])
-        yield Text(f"\n{conclusion(found)}")
+        yield from format_table([["further sends of the others", "longest silence in rounds"], *rows], right=[0, 1])
+        yield Text(f"\n{format_conclusion(found)}")
         if found.stopped:
             yield Text(f"incomplete: {found.stopped}; longer silences may exist", style="bold yellow")
         yield Text("a round lasts until the packets in transit at its start are received or have to wait")

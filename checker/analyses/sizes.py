@@ -14,13 +14,13 @@ from precede.models import Model, Packet, Signal
 
 from ..bounds import Bounds
 from ..calls import ModelCalls
-from ..calls.packet_size import size_of
-from ..engine import Limits, copies_in_transit
-from ..exploration import examine
+from ..calls.packet_size import packet_size
+from ..engine import Limits, collect_packets
+from ..exploration import model_check
 from ..history import MessageId
 from ..progress import Progress
 from ..properties import UserProperty
-from ..question import BY_STATES, Question
+from ..question import STATE_SEARCH, Problem
 from ..result import Schedule
 from ..run import Run
 
@@ -30,7 +30,7 @@ NO_SIZE = "no size given"
 
 
 @dataclass(frozen=True)
-class Spread:
+class SizeStatistics:
     """The minimum, mean and maximum of the sizes of `count` objects."""
 
     count: int
@@ -40,16 +40,16 @@ class Spread:
 
 
 @dataclass(frozen=True)
-class Measured:
+class PacketSizes:
     """The sizes of the distinct packets or signals; `units` or `bytes` is None if the model does not define it."""
 
     count: int
-    units: Spread | None
-    bytes: Spread | None
+    units: SizeStatistics | None
+    bytes: SizeStatistics | None
 
 
 @dataclass(frozen=True)
-class Largest:
+class LargestPacket:
     """A shortest run to a packet of the largest size: the copy of `message` that its last step transmits to `to`."""
 
     measure: str
@@ -61,12 +61,12 @@ class Largest:
 
 
 @dataclass(frozen=True)
-class Sizes:
+class SizeResult:
     """The measured sizes. If the search was stopped, they cover only the packets reached so far."""
 
-    packets: Measured
-    signals: Measured
-    largest: Largest | None
+    packets: PacketSizes
+    signals: PacketSizes
+    largest: LargestPacket | None
     distinct_states: int
     stopped: str | None
     seconds: float
@@ -84,19 +84,19 @@ class Sizes:
 
 def measure_sizes(
     calls: ModelCalls, bounds: Bounds, *, limits: Limits | None = None, on_progress: OnProgress = None
-) -> Sizes:
+) -> SizeResult:
     """Explore every run within the bounds, and measure each distinct pair of a packet and its causal past once.
 
     After a limit or Ctrl-C the result is incomplete. Raises ModelError if the model fails.
     """
     limits = limits or Limits()
-    found = copies_in_transit(calls, bounds, limits, on_progress)
+    found = collect_packets(calls, bounds, limits, on_progress)
     counts, stopped = found.counts, found.stopped
     packets = [(copy, count) for copy, count in counts if isinstance(copy, Packet)]
     signals = [(copy, count) for copy, count in counts if isinstance(copy, Signal)]
-    measured = _measured(calls.model, packets)
-    largest = _largest(calls, bounds, measured, limits, on_progress) if stopped is None else None
-    return Sizes(measured, _measured(calls.model, signals), largest, found.states, stopped, found.seconds)
+    measured = _measure_packets(calls.model, packets)
+    largest = _find_largest(calls, bounds, measured, limits, on_progress) if stopped is None else None
+    return SizeResult(measured, _measure_packets(calls.model, signals), largest, found.states, stopped, found.seconds)
 
 
 class MeanSize(NamedTuple):
@@ -115,47 +115,47 @@ class MeanSize(NamedTuple):
         return ", ".join(f"{mean:.1f} {name}" for name, mean in self._asdict().items() if mean is not None)
 
 
-def mean_size(
+def measure_mean_size(
     calls: ModelCalls, bounds: Bounds, limits: Limits, on_progress: OnProgress = None
 ) -> tuple[MeanSize, str | None]:
     """Return the mean packet size over all runs within the bounds, and why the search stopped early, or None.
 
     Packets with different causal pasts count separately. Raises ModelError if the model fails.
     """
-    found = copies_in_transit(calls, bounds, limits, on_progress)
+    found = collect_packets(calls, bounds, limits, on_progress)
     packets = [(copy, count) for copy, count in found.counts if isinstance(copy, Packet)]
-    measured = _measured(calls.model, packets)
+    measured = _measure_packets(calls.model, packets)
     units, sizes = (None if spread is None else spread.mean for spread in (measured.units, measured.bytes))
     return MeanSize(units, sizes), found.stopped
 
 
-def as_json(sizes: Sizes) -> dict[str, Any]:
+def statistics_json(sizes: SizeResult) -> dict[str, Any]:
     """Return the size statistics of packets and signals, for the JSON document."""
     return {"packets": asdict(sizes.packets), "signals": asdict(sizes.signals)}
 
 
-def _measured(model: Model, counts: list[tuple[Any, int]]) -> Measured:
-    units, sizes = (_spread(model, measure, counts) for measure in ("units", "bytes"))
-    return Measured(sum(count for _, count in counts), units, sizes)
+def _measure_packets(model: Model, counts: list[tuple[Any, int]]) -> PacketSizes:
+    units, sizes = (_compute_statistics(model, measure, counts) for measure in ("units", "bytes"))
+    return PacketSizes(sum(count for _, count in counts), units, sizes)
 
 
-def _spread(model: Model, measure: str, counts: list[tuple[Any, int]]) -> Spread | None:
+def _compute_statistics(model: Model, measure: str, counts: list[tuple[Any, int]]) -> SizeStatistics | None:
     """Return the statistics of one measure; None if the model lacks it or there is nothing to measure."""
     sizes: Counter[int] = Counter()
     for copy, count in counts:
-        size = size_of(model, measure, copy)
+        size = packet_size(model, measure, copy)
         if size is None:
             return None
         sizes[size] += count
     if not sizes:
         return None
     total = sizes.total()
-    return Spread(total, min(sizes), sum(size * count for size, count in sizes.items()) / total, max(sizes))
+    return SizeStatistics(total, min(sizes), sum(size * count for size, count in sizes.items()) / total, max(sizes))
 
 
-def _largest(
-    calls: ModelCalls, bounds: Bounds, packets: Measured, limits: Limits, on_progress: OnProgress
-) -> Largest | None:
+def _find_largest(
+    calls: ModelCalls, bounds: Bounds, packets: PacketSizes, limits: Limits, on_progress: OnProgress
+) -> LargestPacket | None:
     """Find a shortest run to a packet of the largest size, by a second search."""
     measure = "bytes" if packets.bytes else "units"
     spread = packets.bytes or packets.units
@@ -163,12 +163,14 @@ def _largest(
         return None
 
     def is_smaller(packet: Packet) -> bool:
-        size = size_of(calls.model, measure, packet)
+        size = packet_size(calls.model, measure, packet)
         return size is None or size < spread.largest
 
     smaller = UserProperty(f"fewer than {spread.largest} {measure}", "packet", frozenset({"packet"}), is_smaller)
     found = (
-        examine(Question(calls, bounds, (smaller,), search=BY_STATES, limits=limits), on_progress).properties[0].witness
+        model_check(Problem(calls, bounds, (smaller,), search=STATE_SEARCH, limits=limits), on_progress)
+        .properties[0]
+        .witness
     )
     if found is None:
         return None
@@ -177,4 +179,4 @@ def _largest(
     sent = [t for t in taken.transmitted if isinstance(t.packet, Packet) and not is_smaller(t.packet)]
     message = sent[0].message
     assert message is not None
-    return Largest(measure, spread.largest, message, sent[0].packet.to, found.schedule)
+    return LargestPacket(measure, spread.largest, message, sent[0].packet.to, found.schedule)

@@ -10,11 +10,11 @@ from rich.text import Text
 
 from ..errors import HOLDS, INCOMPLETE
 from ..formats import SIZES
-from ..question import Question
-from ..report import aligned, assumptions
-from ..trace import Trace, record
-from ..trace.text import show_run
-from .sizes import NO_SIZE, Measured, Sizes, as_json
+from ..question import Problem
+from ..report import describe_bounds, format_table
+from ..trace import Trace, record_trace
+from ..trace.text import format_run
+from .sizes import NO_SIZE, PacketSizes, SizeResult, statistics_json
 
 NOTHING_MEASURED = "no packet was in transit in any run, so nothing was measured"
 
@@ -23,8 +23,8 @@ NOTHING_MEASURED = "no packet was in transit in any run, so nothing was measured
 class SizesReport:
     """The result of `check --sizes`; `trace` is a shortest run to a largest packet."""
 
-    problem: Question
-    result: Sizes
+    problem: Problem
+    result: SizeResult
     trace: Trace | None
 
     @property
@@ -36,19 +36,19 @@ class SizesReport:
         """Yield the model, the bounds, the table of sizes and the run to a largest packet."""
         calls, sizes = self.problem.calls, self.result
         yield f"{calls.loaded.name}: {calls.model.title}" if calls.model.title else calls.loaded.name
-        yield assumptions(self.problem.bounds)
+        yield describe_bounds(self.problem.bounds)
         if sizes.stopped:
             yield Text(f"incomplete: {sizes.stopped}; larger ones may exist", style="bold yellow")
-        rows = [["", "distinct", "measure", "least", "mean", "most"], *spread_rows("packets", sizes.packets)]
+        rows = [["", "distinct", "measure", "least", "mean", "most"], *format_statistics_rows("packets", sizes.packets)]
         if sizes.signals.count:
-            rows += spread_rows("signals", sizes.signals)
+            rows += format_statistics_rows("signals", sizes.signals)
         yield ""
-        yield from aligned(rows, right=[1, 3, 4, 5])
+        yield from format_table(rows, right=[1, 3, 4, 5])
         yield f"  over {sizes.distinct_states:,} distinct global states, {sizes.seconds:.2f} s of search"
-        yield from (f"note: {note}" for note in remarks(self.problem, sizes))
+        yield from (f"note: {note}" for note in collect_notes(self.problem, sizes))
         if self.trace and sizes.largest:
             yield f"\na shortest run to a packet of {sizes.largest.size} {sizes.largest.measure}\n"
-            yield show_run(self.trace, differences=True)
+            yield format_run(self.trace, differences=True)
 
     def as_json(self) -> dict[str, Any]:
         """Return the document of `--json`."""
@@ -61,44 +61,44 @@ class SizesReport:
             stopped=sizes.stopped,
             exit_code=self.exit_code,
             distinct_states=sizes.distinct_states,
-            **as_json(sizes),
+            **statistics_json(sizes),
             largest=largest_json(sizes, self.trace),
             seconds=round(sizes.seconds, 3),
-            notes=remarks(self.problem, sizes),
+            notes=collect_notes(self.problem, sizes),
         )
 
 
-def run_to_largest(question: Question, measured: Sizes) -> Trace | None:
+def record_largest_trace(problem: Problem, measured: SizeResult) -> Trace | None:
     """Return a shortest run to a largest packet; None if nothing was measured."""
-    worst = measured.largest
-    return record(question.calls, question.bounds, worst.schedule, source="precede sizes") if worst else None
+    largest = measured.largest
+    return record_trace(problem.calls, problem.bounds, largest.schedule, source="precede sizes") if largest else None
 
 
-def remarks(question: Question, measured: Sizes) -> list[str]:
+def collect_notes(problem: Problem, measured: SizeResult) -> list[str]:
     """Return the notes that accompany the sizes."""
-    return [*question.notes, *([NOTHING_MEASURED] if measured.is_empty else [])]
+    return [*problem.notes, *([NOTHING_MEASURED] if measured.is_empty else [])]
 
 
-def largest_json(measured: Sizes, trace: Trace | None) -> dict[str, Any] | None:
+def largest_json(measured: SizeResult, trace: Trace | None) -> dict[str, Any] | None:
     """Return the largest packet and the run to it as a JSON object, or None."""
-    worst = measured.largest
-    if worst is None or trace is None:
+    largest = measured.largest
+    if largest is None or trace is None:
         return None
     return {
-        "measure": worst.measure,
-        "size": worst.size,
-        "message": f"{worst.message[0]}.{worst.message[1]}",
-        "to": worst.to,
-        "trace_length": len(worst.schedule),
+        "measure": largest.measure,
+        "size": largest.size,
+        "message": f"{largest.message[0]}.{largest.message[1]}",
+        "to": largest.to,
+        "trace_length": len(largest.schedule),
         "steps": [step.label for step in trace.steps],
     }
 
 
-def spread_rows(name: str, measured: Measured) -> list[list[str]]:
+def format_statistics_rows(name: str, measured: PacketSizes) -> list[list[str]]:
     """Return two rows of the table: one for units and one for bytes."""
     rows = []
     for measure, spread in (("units", measured.units), ("bytes", measured.bytes)):
         figures = [f"{spread.smallest:,}", f"{spread.mean:.2f}", f"{spread.largest:,}"] if spread else ["", "", ""]
-        said = measure if spread or not measured.count else f"{measure}: {NO_SIZE}"
-        rows.append([name, f"{measured.count:,}", said, *figures])
+        label = measure if spread or not measured.count else f"{measure}: {NO_SIZE}"
+        rows.append([name, f"{measured.count:,}", label, *figures])
     return rows

@@ -13,34 +13,34 @@ from ..errors import EnvironmentProblem
 from ..portable import Usage, run_measured
 from .benchmark import Measurement
 
-PROMELA = Path(__file__).with_name("promela")
+PROMELA_FOLDER = Path(__file__).with_name("promela")
 MODELS = ("ks", "rst")
-MOST_PROCESSES = 6
+MAX_PROCESSES = 6
 """Every destination set is a statement of the model, and more of them take minutes to compile."""
-MOST_MESSAGES = 30
+MAX_MESSAGES = 30
 """A set of messages is a signed 32-bit integer, with `sends` bits for each process."""
 
-OPTIONS = ("-O3", "-w", "-DSAFETY", "-DNOREDUCE", "-DNOFAIR", "-DNOBOUNDCHECK", "-DNOCOMP")
+COMPILER_OPTIONS = ("-O3", "-w", "-DSAFETY", "-DNOREDUCE", "-DNOFAIR", "-DNOBOUNDCHECK", "-DNOCOMP")
 """The fastest options that we found for a search that stores every state in full."""
 
 
-def missing_program() -> str | None:
+def find_missing_program() -> str | None:
     """Return a phrase that names a program that SPIN needs and that is not installed; None if all are."""
     return next((f"`{name}` is not on the PATH" for name in ("spin", "gcc") if shutil.which(name) is None), None)
 
 
-def why_not(model: str, bounds: Bounds) -> str | None:
+def explain_unsupported(model: str, bounds: Bounds) -> str | None:
     """Return why the Promela models cannot express this problem; None if they can."""
     if model not in MODELS:
         return f"there are Promela models of {' and '.join(MODELS)} only"
     if bounds != Bounds(bounds.processes, bounds.sends, dests=bounds.dests, groups=bounds.groups):
         return "the Promela models have reliable, unordered channels only"
-    if bounds.processes > MOST_PROCESSES or bounds.processes * bounds.sends > MOST_MESSAGES:
-        return f"the Promela models take up to {MOST_PROCESSES} processes, and processes x sends up to {MOST_MESSAGES}"
+    if bounds.processes > MAX_PROCESSES or bounds.processes * bounds.sends > MAX_MESSAGES:
+        return f"the Promela models take up to {MAX_PROCESSES} processes, and processes x sends up to {MAX_MESSAGES}"
     return None
 
 
-def bound_header(bounds: Bounds) -> str:
+def generate_bound_header(bounds: Bounds) -> str:
     """Generate the file `bound.h` that `system.pml` includes."""
     processes = range(bounds.processes)
     sends = [f"SEND({i}, {sum(1 << d - 1 for d in to)})" for i in processes for to in bounds.destination_sets(i + 1)]
@@ -54,31 +54,33 @@ def bound_header(bounds: Bounds) -> str:
     )
 
 
-def measure_spin(ours: Measurement, bounds: Bounds) -> Measurement:
+def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
     """Measure SPIN on the problem that precede solved in `reference`, which also sizes SPIN's hash table.
 
     Raises EnvironmentProblem if SPIN or the compiler fails, or if SPIN's verdict or counts differ from precede's.
     """
     with TemporaryDirectory(prefix="precede-spin-") as name:
         folder = Path(name)
-        shutil.copyfile(PROMELA / "system.pml", folder / "system.pml")
-        shutil.copyfile(PROMELA / f"{ours.model}.pml", folder / "algorithm.pml")
-        (folder / "bound.h").write_text(bound_header(bounds))
-        building = ("spin", "-a", "system.pml"), ("gcc", *OPTIONS, "-o", "pan", "pan.c")
-        compiling = sum(_run(folder, *command)[1].seconds for command in building)
-        text, search = _run(folder, str(folder / "pan"), "-n", f"-w{max(12, ours.distinct_states.bit_length() + 1)}")
+        shutil.copyfile(PROMELA_FOLDER / "system.pml", folder / "system.pml")
+        shutil.copyfile(PROMELA_FOLDER / f"{reference.model}.pml", folder / "algorithm.pml")
+        (folder / "bound.h").write_text(generate_bound_header(bounds))
+        building = ("spin", "-a", "system.pml"), ("gcc", *COMPILER_OPTIONS, "-o", "pan", "pan.c")
+        compiling = sum(_run_program(folder, *command)[1].seconds for command in building)
+        text, search = _run_program(
+            folder, str(folder / "pan"), "-n", f"-w{max(12, reference.distinct_states.bit_length() + 1)}"
+        )
     if problem := re.search(r"^pan:(?:\d+:)? (assertion violated|invalid end state|out of memory)", text, re.M):
         raise EnvironmentProblem(f"SPIN did not explore the whole bound: {problem[1]}")
-    states, transitions = _count(text, "states, stored"), _count(text, "transitions")
+    states, transitions = _parse_count(text, "states, stored"), _parse_count(text, "transitions")
     # SPIN prints eight digits, and counts the initial state as a transition
-    if (states, transitions) != (float(f"{ours.distinct_states:.8g}"), float(f"{ours.transitions + 1:.8g}")):
+    if (states, transitions) != (float(f"{reference.distinct_states:.8g}"), float(f"{reference.transitions + 1:.8g}")):
         raise EnvironmentProblem(
-            f"SPIN found {states:,} states and {transitions - 1:,} transitions, but precede {ours.distinct_states:,} "
-            f"and {ours.transitions:,}, so their times cannot be compared"
+            f"SPIN found {states:,} states and {transitions - 1:,} transitions, but precede {reference.distinct_states:,} "
+            f"and {reference.transitions:,}, so their times cannot be compared"
         )
     version = re.search(r"Spin Version ([\d.]+)", text)
     return Measurement(
-        ours.model,
+        reference.model,
         f"SPIN {version[1]}" if version else "SPIN",
         states,
         transitions - 1,
@@ -88,14 +90,14 @@ def measure_spin(ours: Measurement, bounds: Bounds) -> Measurement:
     )
 
 
-def _count(text: str, what: str) -> int:
-    found = re.search(rf"^ *(\d+(?:\.\d+)?(?:e\+\d\d)?) {what}", text, re.M)
+def _parse_count(text: str, label: str) -> int:
+    found = re.search(rf"^ *(\d+(?:\.\d+)?(?:e\+\d\d)?) {label}", text, re.M)
     if found is None:
-        raise EnvironmentProblem(f"SPIN's output has no count of `{what}`")
+        raise EnvironmentProblem(f"SPIN's output has no count of `{label}`")
     return int(float(found[1]))
 
 
-def _run(folder: Path, *command: str) -> tuple[str, Usage]:
+def _run_program(folder: Path, *command: str) -> tuple[str, Usage]:
     """Run a program in `folder`, and return its output and usage. Raises EnvironmentProblem if it fails."""
     with (folder / "output").open("w+", errors="backslashreplace") as output:
         usage = run_measured(
@@ -104,8 +106,8 @@ def _run(folder: Path, *command: str) -> tuple[str, Usage]:
         output.seek(0)
         text = output.read()
     if usage.exit_code:
-        said = text.strip().partition("\n")[0][:200] or "no output"
+        first_line = text.strip().partition("\n")[0][:200] or "no output"
         raise EnvironmentProblem(
-            f"{Path(command[0]).name} ended with {usage.exit_code} ({said}); --against tlc leaves SPIN out"
+            f"{Path(command[0]).name} ended with {usage.exit_code} ({first_line}); --against tlc leaves SPIN out"
         )
     return text, usage

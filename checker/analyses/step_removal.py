@@ -16,10 +16,10 @@ from copy import deepcopy
 from dataclasses import dataclass
 from types import CodeType
 
-from ..loading.labels import Statement, instrument
-from ..loading.waits import Function, expression_that_goes_on, is_nothing, side_that_goes_on
+from ..loading.labels import LabelledStatement, instrument
+from ..loading.waits import Function, is_no_step, proceeding_branch, proceeding_operand
 
-DROPPED = "__dropped__"
+DUMMY_NAME = "__dropped__"
 
 
 @dataclass(frozen=True)
@@ -27,62 +27,62 @@ class LabelledStep:
     """All statements with one label; several statements are branches or parts of one step."""
 
     label: str
-    statements: tuple[Statement, ...]
+    statements: tuple[LabelledStatement, ...]
     texts: tuple[str, ...]
     """The first line of each statement, without the label."""
 
 
 @dataclass(frozen=True)
-class Cut:
+class AblatedModule:
     """A module compiled without one step. `removed` counts the removed statements; `obstacles` says why others stay."""
 
     code: CodeType
-    taken: int
-    left: tuple[str, ...]
+    removed: int
+    obstacles: tuple[str, ...]
 
 
-def labelled_steps(source: str, filename: str, owners: set[str]) -> tuple[LabelledStep, ...]:
+def find_labelled_steps(source: str, filename: str, owners: set[str]) -> tuple[LabelledStep, ...]:
     """Return the labelled steps of the classes `owners` and of the module's functions, in source order."""
-    found: dict[str, list[Statement]] = {}
+    found: dict[str, list[LabelledStatement]] = {}
     for s in sorted(instrument(source, filename)[1].statements, key=lambda s: s.line):
         if s.owner is None or s.owner in owners:
             found.setdefault(s.label, []).append(s)
-    nodes = {line: node for line, (node, _) in _first_in_functions(ast.parse(source)).items()}
+    nodes = {line: node for line, (node, _) in _index_statements(ast.parse(source)).items()}
     return tuple(
-        LabelledStep(label, tuple(statements), tuple(_text(source, nodes[s.line]) for s in statements))
+        LabelledStep(label, tuple(statements), tuple(_format_statement(source, nodes[s.line]) for s in statements))
         for label, statements in found.items()
     )
 
 
-def without(source: str, filename: str, step: LabelledStep) -> Cut:
+def remove_step(source: str, filename: str, step: LabelledStep) -> AblatedModule:
     """Compile the module without `step`, preserving the line numbers."""
     tree = ast.parse(source, filename)
-    places = _first_in_functions(tree)
+    by_line = _index_statements(tree)
     replacements: dict[int, ast.stmt] = {}
-    left = []
+    obstacles = []
     for statement in step.statements:
-        node, function = places[statement.line]
+        node, function = by_line[statement.line]
         try:
-            replacements[id(node)] = _taken_out(node, function)
-        except _Impossible as reason:
-            left.append(f"{_text(source, node)}: {reason}")
+            replacements[id(node)] = _build_replacement(node, function)
+        except _CannotRemove as reason:
+            obstacles.append(f"{_format_statement(source, node)}: {reason}")
     for parent in ast.walk(tree):
-        for body in _bodies(parent):
+        for body in _iter_bodies(parent):
             body[:] = [replacements.get(id(node), node) for node in body]
     ast.fix_missing_locations(tree)
-    return Cut(compile(tree, filename, "exec", dont_inherit=True), len(replacements), tuple(left))
+    return AblatedModule(compile(tree, filename, "exec", dont_inherit=True), len(replacements), tuple(obstacles))
 
 
-class _Impossible(Exception):
+class _CannotRemove(Exception):
     """A statement cannot be removed mechanically."""
 
 
-def _first_in_functions(tree: ast.Module) -> dict[int, tuple[ast.stmt, Function]]:
+def _index_statements(tree: ast.Module) -> dict[int, tuple[ast.stmt, Function]]:
     """Map each line to the outermost statement within a function that starts there, and to that function."""
     found: dict[int, tuple[ast.stmt, Function]] = {}
 
     def visit(node: ast.AST, function: Function | None) -> None:
-        for body in _bodies(node):
+        for body in _iter_bodies(node):
             for statement in body:
                 if function is not None:
                     found.setdefault(statement.lineno, (statement, function))
@@ -94,76 +94,78 @@ def _first_in_functions(tree: ast.Module) -> dict[int, tuple[ast.stmt, Function]
     return found
 
 
-def _bodies(node: ast.AST) -> Iterator[list[ast.stmt]]:
+def _iter_bodies(node: ast.AST) -> Iterator[list[ast.stmt]]:
     for name in ("body", "orelse", "finalbody"):
         body = getattr(node, name, None)
         if isinstance(body, list):
             yield body
 
 
-def _taken_out(node: ast.stmt, function: Function) -> ast.stmt:
+def _build_replacement(node: ast.stmt, function: Function) -> ast.stmt:
     """Return the replacement for the statement `node` of `function`."""
     if isinstance(node, ast.If):
-        return _without_test(node, function)
-    if isinstance(node, ast.Return) and not is_nothing(node.value):
-        if (step := _without_wait(node.value)) is None:
-            raise _Impossible("the function would have nothing to return")
+        return _fix_branch(node, function)
+    if isinstance(node, ast.Return) and not is_no_step(node.value):
+        if (step := _disable_wait(node.value)) is None:
+            raise _CannotRemove("the function would have nothing to return")
         return ast.copy_location(ast.Return(step), node)
     if isinstance(node, ast.Assign | ast.AnnAssign):
-        return _kept(node, function)
+        return _disable_assignment(node, function)
     if isinstance(node, ast.Return | ast.AugAssign | ast.Expr | ast.For | ast.Assert | ast.Raise | ast.Delete):
-        return _never(node)
-    raise _Impossible(f"a {type(node).__name__.lower()} statement is more than one step")
+        return _wrap_in_if_false(node)
+    raise _CannotRemove(f"a {type(node).__name__.lower()} statement is more than one step")
 
 
-def _without_test(node: ast.If, function: Function) -> ast.If:
+def _fix_branch(node: ast.If, function: Function) -> ast.If:
     """Return the `if` with a condition that always selects the same branch."""
-    takes_body = side_that_goes_on(node, function)
+    takes_body = proceeding_branch(node, function)
     if takes_body is None:
         takes_body = not (len(node.body) == 1 and isinstance(node.body[0], ast.Return) and not node.orelse)
-    return ast.copy_location(ast.If(_always(node.test, takes_body), node.body, node.orelse), node)
+    return ast.copy_location(ast.If(_force_condition(node.test, takes_body), node.body, node.orelse), node)
 
 
-def _always(test: ast.expr, answer: bool) -> ast.expr:
+def _force_condition(test: ast.expr, outcome: bool) -> ast.expr:
     """Force a condition to `outcome`. It is still evaluated, for the names that it binds."""
-    return ast.BoolOp(ast.Or() if answer else ast.And(), [test, ast.Constant(answer)])
+    return ast.BoolOp(ast.Or() if outcome else ast.And(), [test, ast.Constant(outcome)])
 
 
-def _without_wait(value: ast.expr | None) -> ast.expr | None:
+def _disable_wait(value: ast.expr | None) -> ast.expr | None:
     """Make a conditional expression always give its step; return None unless it has a waiting branch."""
-    if not isinstance(value, ast.IfExp) or (takes_body := expression_that_goes_on(value)) is None:
+    if not isinstance(value, ast.IfExp) or (takes_body := proceeding_operand(value)) is None:
         return None
-    body, other = _without_wait(value.body) or value.body, _without_wait(value.orelse) or value.orelse
-    return ast.IfExp(_always(value.test, takes_body), body, other)
+    body, other = _disable_wait(value.body) or value.body, _disable_wait(value.orelse) or value.orelse
+    return ast.IfExp(_force_condition(value.test, takes_body), body, other)
 
 
-def _kept(node: ast.Assign | ast.AnnAssign, function: Function) -> ast.stmt:
+def _disable_assignment(node: ast.Assign | ast.AnnAssign, function: Function) -> ast.stmt:
     """Rewrite an assignment so that all targets that already have a value keep it."""
-    bound = _bound_before(node, function)
+    bound = _names_bound_before(node, function)
     targets = node.targets if isinstance(node, ast.Assign) else [node.target]
-    parts = [part for target in targets for part in _parts(target)]
+    parts = [part for target in targets for part in _flatten_targets(target)]
     new = [p for p in parts if isinstance(p, ast.Name) and p.id not in bound]
     if not new:
-        return _never(node)
+        return _wrap_in_if_false(node)
     if len(new) == len(parts):
         returned = {
-            n.value.id for n in _own(function.body) if isinstance(n, ast.Return) and isinstance(n.value, ast.Name)
+            n.value.id
+            for n in _walk_scope(function.body)
+            if isinstance(n, ast.Return) and isinstance(n.value, ast.Name)
         }
-        if (step := _without_wait(node.value)) is not None and returned >= {p.id for p in new}:
+        if (step := _disable_wait(node.value)) is not None and returned >= {p.id for p in new}:
             changed = deepcopy(node)
             changed.value = step
             return changed
-        raise _Impossible(f"{' and '.join(p.id for p in new)} has no value before it")
+        raise _CannotRemove(f"{' and '.join(p.id for p in new)} has no value before it")
     changed = deepcopy(node)
     for target in changed.targets if isinstance(changed, ast.Assign) else []:
         _dropped(target, {p.id for p in new})
     return changed
 
 
-def _parts(target: ast.expr) -> list[ast.expr]:
+def _flatten_targets(target: ast.expr) -> list[ast.expr]:
     if isinstance(target, ast.Tuple | ast.List):
-        return [part for element in target.elts for part in _parts(element)]
-    return _parts(target.value) if isinstance(target, ast.Starred) else [target]
+        return [part for element in target.elts for part in _flatten_targets(element)]
+    return _flatten_targets(target.value) if isinstance(target, ast.Starred) else [target]
 
 
 def _dropped(target: ast.expr, new: set[str]) -> ast.expr:
@@ -173,38 +175,38 @@ def _dropped(target: ast.expr, new: set[str]) -> ast.expr:
     elif isinstance(target, ast.Starred):
         target.value = _dropped(target.value, new)
     elif not (isinstance(target, ast.Name) and target.id in new):
-        return ast.copy_location(ast.Name(DROPPED, ast.Store()), target)
+        return ast.copy_location(ast.Name(DUMMY_NAME, ast.Store()), target)
     return target
 
 
-def _never(node: ast.stmt) -> ast.If:
+def _wrap_in_if_false(node: ast.stmt) -> ast.If:
     """Wrap a statement in `if False`, which keeps its names local and a generator a generator."""
     return ast.copy_location(ast.If(ast.Constant(False), [node], []), node)
 
 
-def _bound_before(node: ast.stmt, function: Function) -> set[str]:
+def _names_bound_before(node: ast.stmt, function: Function) -> set[str]:
     """Return the parameters of the function and the names that it binds above `node`."""
     arguments = function.args
     every = (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs, arguments.vararg, arguments.kwarg)
     names = {a.arg for a in every if a is not None}
     return names | {
-        n.id for n in _own(function.body) if isinstance(n, ast.Name) and _stores(n) and n.lineno < node.lineno
+        n.id for n in _walk_scope(function.body) if isinstance(n, ast.Name) and _is_store(n) and n.lineno < node.lineno
     }
 
 
-def _stores(name: ast.Name) -> bool:
+def _is_store(name: ast.Name) -> bool:
     return isinstance(name.ctx, ast.Store)
 
 
-def _own(nodes: Sequence[ast.AST]) -> Iterator[ast.AST]:
+def _walk_scope(nodes: Sequence[ast.AST]) -> Iterator[ast.AST]:
     """Yield these nodes and their descendants, without entering nested scopes."""
     for node in nodes:
         yield node
         if not isinstance(node, Function | ast.Lambda | ast.ClassDef | ast.comprehension):
-            yield from _own(list(ast.iter_child_nodes(node)))
+            yield from _walk_scope(list(ast.iter_child_nodes(node)))
 
 
-def _text(source: str, node: ast.stmt) -> str:
+def _format_statement(source: str, node: ast.stmt) -> str:
     """Return a statement as one line: its source if that is one line, else its header."""
     if node.end_lineno == node.lineno:
         return ast.get_source_segment(source, node) or ast.unparse(node)

@@ -9,27 +9,27 @@ from typing import Any
 from ..calls import ModelCalls
 from ..engine import Limits
 from ..errors import DISAGREE, HOLDS, INCOMPLETE, UsageError
-from ..exploration import examine
+from ..exploration import model_check
 from ..formats import RUNS
 from ..properties import select_properties
-from ..question import BY_STATES, Question
-from ..report import why_incomplete
+from ..question import STATE_SEARCH, Problem
+from ..report import explain_incomplete
 from ..stop_reason import raise_if_interrupted
 from ..tlc.child import OnProgress
-from ..tlc.comparing import compare, judging_alike
-from ..tlc.manifest import ListedRun
+from ..tlc.comparing import align_vacuity, compare_results
+from ..tlc.manifest import ManifestEntry
 from ..tlc.result import TlcResult
 from ..tlc.running import run_tlc
 
 
 @dataclass(frozen=True)
-class Outcome:
+class EntryResult:
     """TLC's result for one entry, and its `differences` from the manifest and from precede.
 
     `incomplete` lists the differences that only say that a search did not finish.
     """
 
-    run: ListedRun
+    run: ManifestEntry
     tlc: TlcResult
     differences: tuple[str, ...]
     incomplete: tuple[str, ...] = ()
@@ -57,7 +57,7 @@ class Outcome:
         }
 
 
-def select_runs(runs: Sequence[ListedRun], wanted: Sequence[str]) -> list[ListedRun]:
+def select_runs(runs: Sequence[ManifestEntry], wanted: Sequence[str]) -> list[ManifestEntry]:
     """Return the runs whose name, model or size is wanted; all if none is. Raises UsageError for an unknown word."""
     words, labels = [word.lower() for word in wanted], [{run.name.lower(), run.model, run.size} for run in runs]
     for word in words:
@@ -66,41 +66,45 @@ def select_runs(runs: Sequence[ListedRun], wanted: Sequence[str]) -> list[Listed
     return [run for run, names in zip(runs, labels, strict=True) if not words or names & set(words)]
 
 
-def carry_out(run: ListedRun, time_limit: float | None = None, on_progress: OnProgress | None = None) -> Outcome:
+def run_entry(
+    run: ManifestEntry, time_limit: float | None = None, on_progress: OnProgress | None = None
+) -> EntryResult:
     """Run one entry with TLC (one worker) and with precede, and compare the results.
 
     Raises the errors of `run_tlc`, and KeyboardInterrupt if Ctrl-C or SIGTERM ended either search.
     """
     loaded = run.loaded
-    theirs = run_tlc(
+    tlc_result = run_tlc(
         run.model, loaded.readings, run.bounds, run.properties, settings=loaded.settings, temporal=run.temporal,
         time_limit=time_limit, on_progress=on_progress,
     )  # fmt: skip
-    raise_if_interrupted(theirs.stopped)
+    raise_if_interrupted(tlc_result.stopped)
     calls = ModelCalls(loaded, run.bounds)
     properties = select_properties(run.properties, loaded.model, run.model)
-    ours = examine(
-        Question(calls, run.bounds, properties, search=BY_STATES, limits=Limits(seconds=time_limit)), on_progress
+    own_result = model_check(
+        Problem(calls, run.bounds, properties, search=STATE_SEARCH, limits=Limits(seconds=time_limit)), on_progress
     )
-    raise_if_interrupted(ours.stopped)
-    theirs = judging_alike(ours, theirs)
+    raise_if_interrupted(own_result.stopped)
+    tlc_result = align_vacuity(own_result, tlc_result)
     incomplete = []
-    if theirs.verdict == "incomplete":
-        incomplete.append(f"incomplete: {theirs.stopped}")
-    if ours.verdict == "incomplete":
-        incomplete.append(f"precede is incomplete: {why_incomplete(ours)}")
-    rows = compare(ours, theirs)
+    if tlc_result.verdict == "incomplete":
+        incomplete.append(f"incomplete: {tlc_result.stopped}")
+    if own_result.verdict == "incomplete":
+        incomplete.append(f"precede is incomplete: {explain_incomplete(own_result)}")
+    rows = compare_results(own_result, tlc_result)
     differences = [f"{row.what}: precede {row.ours}, TLC {row.tlc}" for row in rows if row.equal is False]
-    return Outcome(run, theirs, (*incomplete, *_unexpected(run, theirs), *differences), tuple(incomplete))
+    return EntryResult(
+        run, tlc_result, (*incomplete, *_diff_with_manifest(run, tlc_result), *differences), tuple(incomplete)
+    )
 
 
-def _unexpected(run: ListedRun, found: TlcResult) -> Iterator[str]:
+def _diff_with_manifest(run: ManifestEntry, found: TlcResult) -> Iterator[str]:
     """Yield each difference between TLC's result and the manifest's expectation."""
     if found.verdict == "incomplete":
         return
     whole = found.verdict == run.verdict == "holds"
     broken = found.verdict == run.verdict == "violated"
-    for what, expected, value, known in (
+    for quantity, expected, value, known in (
         ("verdict", run.verdict, found.verdict, True),
         ("violated", run.violated, found.violated_property, broken),
         ("length", run.length, found.trace_length, broken and found.is_shortest),
@@ -109,46 +113,46 @@ def _unexpected(run: ListedRun, found: TlcResult) -> Iterator[str]:
         ("depth", run.depth, found.depth, whole),
     ):
         if known and expected != value:
-            yield f"{what}: the manifest {expected}, TLC {value}"
+            yield f"{quantity}: the manifest {expected}, TLC {value}"
 
 
-def runs_json(outcomes: Sequence[Outcome]) -> dict[str, Any]:
+def runs_json(outcomes: Sequence[EntryResult]) -> dict[str, Any]:
     """Return the JSON object of `precede tlc --all`."""
     agree = all(not outcome.differences for outcome in outcomes)
     return RUNS.document(agree=agree, runs=[outcome.as_json() for outcome in outcomes])
 
 
-def exit_code(outcomes: Sequence[Outcome], wanted: int) -> int:
+def exit_code(outcomes: Sequence[EntryResult], requested: int) -> int:
     """Return 0 if all `requested` runs are as expected, 1 if one differs, and 3 if one is missing or incomplete."""
     if any(outcome.disagrees for outcome in outcomes):
         return DISAGREE
-    return HOLDS if sum(not outcome.incomplete for outcome in outcomes) == wanted else INCOMPLETE
+    return HOLDS if sum(not outcome.incomplete for outcome in outcomes) == requested else INCOMPLETE
 
 
-HEAD = ("run", "readings", "TLC finds", "distinct states", "transitions", "depth", "seconds", "")
-RIGHT = (3, 4, 5, 6)
+COLUMN_TITLES = ("run", "readings", "TLC finds", "distinct states", "transitions", "depth", "seconds", "")
+NUMERIC_COLUMNS = (3, 4, 5, 6)
 """The columns of the table that hold numbers, and are aligned right."""
 
 
-def widths(runs: Sequence[ListedRun]) -> list[int]:
+def compute_column_widths(runs: Sequence[ManifestEntry]) -> list[int]:
     """Compute the column widths from the expected results, so that each row can be printed at once."""
     rows = []
     for run in runs:
-        cells = _cells(run, run.verdict, run.violated, run.length, (run.states, run.transitions, run.depth))
+        cells = _format_cells(run, run.verdict, run.violated, run.length, (run.states, run.transitions, run.depth))
         rows.append([*cells, "1,000.0", ""])
-    return [max(map(len, column)) for column in zip(HEAD, *rows, strict=True)]
+    return [max(map(len, column)) for column in zip(COLUMN_TITLES, *rows, strict=True)]
 
 
-def row(outcome: Outcome) -> list[str]:
+def format_row(outcome: EntryResult) -> list[str]:
     """Return the table row for one entry's result."""
     found = outcome.tlc
     counts = found.distinct_states, found.transitions, found.depth
-    cells = _cells(outcome.run, found.verdict, found.violated_property, found.trace_length, counts)
+    cells = _format_cells(outcome.run, found.verdict, found.violated_property, found.trace_length, counts)
     return [*cells, f"{found.seconds:,.1f}", "; ".join(outcome.differences) or "as expected"]
 
 
-def _cells(
-    run: ListedRun, verdict: str, violated: str | None, length: int | None, counts: Sequence[int | None]
+def _format_cells(
+    run: ManifestEntry, verdict: str, violated: str | None, length: int | None, counts: Sequence[int | None]
 ) -> list[str]:
     """Return the cells of a row, up to the depth column."""
     if verdict == "violated":

@@ -18,7 +18,7 @@ from .validation import Duration, Integer, as_settings, several, validate
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-    from ..answer import Answer
+    from ..answer import CheckOutcome
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -35,25 +35,25 @@ class ExploreOptions(ProblemOptions, SparkOptions):
         validate(self, PROBLEM_RULES | {"max_states": Integer(1), "time_limit": Duration()})
 
 
-def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> Answer:
+def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> CheckOutcome:
     """Explore a model into the folder `out`, or resume the search there. Raises a PrecedeError for a mistake."""
     problem = options.build_problem()
-    from ..answer import Answer
+    from ..answer import CheckOutcome
     from ..engine import Limits
-    from ..pipeline.explore.jobs import SETTINGS
+    from ..pipeline.explore.jobs import SPARK_SETTINGS
     from ..pipeline.explore.outcome import explore_on_spark, with_stored_properties
-    from ..pipeline.places import place_of
-    from ..pipeline.session import spark_session, uri_of
-    from ..vacuity import add_sending, require_finished_scenario
+    from ..pipeline.places import parse_storage_path
+    from ..pipeline.session import spark_session, to_spark_uri
+    from ..vacuity import add_sending_report, downgrade_unfinished_scenario
 
-    out = place_of(str(options.out), "--out")
-    uri_of(out)
+    out = parse_storage_path(str(options.out), "--out")
+    to_spark_uri(out)
     problem, notes = (problem, ()) if options.properties else with_stored_properties(problem, out)
     show, waits = text_callback(progress), list[str]()
 
     def report_waiting(text: str) -> None:
         if progress is not None and not waits:
-            progress.say(text)
+            progress.log(text)
         waits.append(text)
         show(text)
 
@@ -61,12 +61,12 @@ def run_exploration(options: ExploreOptions, progress: ProgressLine | None = Non
     result = explore_on_spark(
         problem.calls, problem.bounds, problem.properties, out.absolute(), master=options.master, memory=options.memory,
         limits=Limits(options.max_states, options.time_limit), scenario=problem.scenario, to_the_end=options.to_the_end,
-        start=partial(spark_session, "explore", settings=SETTINGS, spark=options.spark) if options.spark else None,
+        start=partial(spark_session, "explore", settings=SPARK_SETTINGS, spark=options.spark) if options.spark else None,
         on_progress=show, on_waiting=report_waiting,
     )  # fmt: skip
     problem = replace(problem, limits=Limits(seconds=options.time_limit))
-    result = add_sending(problem, require_finished_scenario(problem, result, progress), progress)
-    return Answer(problem, replace(result, notes=(*result.notes, *problem.notes, *notes)))
+    result = add_sending_report(problem, downgrade_unfinished_scenario(problem, result, progress), progress)
+    return CheckOutcome(problem, replace(result, notes=(*result.notes, *problem.notes, *notes)))
 
 
 def explore(

@@ -12,7 +12,7 @@ from precede.models import Model
 
 from ..bounds import Channel, Dests, SelfAddressed
 from ..errors import EnvironmentProblem, UsageError
-from ..question import Question, ask
+from ..question import Problem, build_problem
 from .model_check import RULES, Property
 from .validation import Integer, validate
 
@@ -44,9 +44,9 @@ class ProblemOptions:
     properties: tuple[Property, ...] = ()
     scenario: Path | None = None
 
-    def build_problem(self, **overrides: Any) -> Question:
+    def build_problem(self, **overrides: Any) -> Problem:
         """Load the model and return the problem. Raises a PrecedeError for a mistake in either."""
-        return ask(**{field.name: getattr(self, field.name) for field in fields(ProblemOptions)} | overrides)
+        return build_problem(**{field.name: getattr(self, field.name) for field in fields(ProblemOptions)} | overrides)
 
 
 PROBLEM_RULES = {field.name: RULES[field.name] for field in fields(ProblemOptions) if field.name in RULES}
@@ -77,9 +77,9 @@ class SparkOptions:
 @contextmanager
 def library_call() -> Iterator[None]:
     """Pass the signals that stop a job on to the caller, and raise EnvironmentProblem in place of an OSError."""
-    from ..engine.limits import signals_passed_on
+    from ..engine.limits import forward_signals
 
-    with signals_passed_on():
+    with forward_signals():
         try:
             yield
         except OSError as error:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from ..errors import UsageError
-from ..files import probe
+from ..files import require_writable
 from ..progress import ProgressLine, text_callback
 from .jobs import AnyModel, SparkOptions, library_call
 from .validation import Duration, Integer, Rule, as_settings, several, validate
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
     from ..pipeline.audit.result import AuditResult
-    from ..pipeline.audit.sources import Reading
+    from ..pipeline.audit.sources import ReadOptions
 
 LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry"]
 EventOrder = Literal["lines", "time"]
@@ -78,29 +78,33 @@ class AuditOptions(SparkOptions):
         if self.follow and (len(self.logs) > 1 or (self.logs and Path(self.logs[0]).is_dir())):
             raise UsageError("--follow reads one log; for several: tail -q -n +1 -F LOG... | precede audit --follow")
 
-    def build_reading(self) -> Reading:
+    def build_reading(self) -> ReadOptions:
         """Return the settings of the log readers. Raises UsageError for a word or field with two meanings."""
-        from ..pipeline.audit.readers.expressions import GROUPS, checked_parser
-        from ..pipeline.audit.readers.fields import MEANINGS
-        from ..pipeline.audit.readers.words import Words
-        from ..pipeline.audit.sources import Reading
-        from ..pipeline.audit.tables import KINDS
+        from ..pipeline.audit.readers.expressions import GROUP_FIELDS, resolve_parser
+        from ..pipeline.audit.readers.fields import FIELD_NAMES
+        from ..pipeline.audit.readers.words import Vocabulary
+        from ..pipeline.audit.sources import ReadOptions
+        from ..pipeline.audit.tables import KIND_NAMES
 
         words: dict[str, int] = {}
-        for kind, option in enumerate(KINDS):
+        for kind, option in enumerate(KIND_NAMES):
             for word in (word.strip().lower() for listed in getattr(self, option) for word in listed.split(",")):
                 if words.setdefault(word, kind) != kind:
-                    raise UsageError(f"`{word}` is given to both --{KINDS[words[word]]} and --{option}")
+                    raise UsageError(f"`{word}` is given to both --{KIND_NAMES[words[word]]} and --{option}")
         fields: dict[str, str] = {}
         for pair in self.fields:
             meaning, equals, name = pair.partition("=")
-            if meaning not in GROUPS or not equals:
-                raise UsageError(f"--field {pair}: write MEANING=NAME, where MEANING is one of {', '.join(MEANINGS)}")
+            if meaning not in GROUP_FIELDS or not equals:
+                raise UsageError(
+                    f"--field {pair}: write MEANING=NAME, where MEANING is one of {', '.join(FIELD_NAMES)}"
+                )
             if name and name in fields.values():
                 raise UsageError(f"--field {pair}: the field {name} has a meaning already")
-            fields[GROUPS[meaning]] = name
-        parser = checked_parser(self.parser, self.delimiter) if self.parser else None
-        return Reading(parser, self.parse_limit, self.together, fields=fields, words=Words(words), format=self.format)
+            fields[GROUP_FIELDS[meaning]] = name
+        parser = resolve_parser(self.parser, self.delimiter) if self.parser else None
+        return ReadOptions(
+            parser, self.parse_limit, self.together, fields=fields, words=Vocabulary(words), format=self.format
+        )
 
 
 def run_audit(
@@ -111,34 +115,34 @@ def run_audit(
 
     The result has up to `runs` traces of violations; with `html`, all that the page shows.
     """
-    from ..pipeline.audit.conformance import Algorithm
+    from ..pipeline.audit.conformance import ModelChoice
     from ..pipeline.audit.result import AuditResult
-    from ..pipeline.audit.running import MOST_RUNS, Request, run
+    from ..pipeline.audit.running import MAX_TRACES, AuditRequest, run_audit
     from ..pipeline.audit.sources import local_copies
-    from ..pipeline.places import place_of
+    from ..pipeline.places import parse_storage_path
 
     if options.follow:
         return _follow(options, on_line)
-    out = place_of(str(options.out), "--out") if options.out else None
+    out = parse_storage_path(str(options.out), "--out") if options.out else None
     if options.html:
-        probe(Path(options.html), "--html")
-    algorithm = Algorithm(options.model, options.readings, options.settings) if options.model else None
+        require_writable(Path(options.html), "--html")
+    algorithm = ModelChoice(options.model, options.readings, options.settings) if options.model else None
     reading = options.build_reading()
     with local_copies(options.logs, reading) as paths:
         outputs = {Path(target).resolve() for target in (options.html, options.json) if target}
         if any(path.resolve() in outputs for path in paths):
             raise UsageError("--html or --json would overwrite a log; name another file")
-        request = Request(
+        request = AuditRequest(
             paths, reading, out, options.master, options.memory, options.diagrams, options.order, algorithm,
-            MOST_RUNS if options.html else runs, options.spark,
+            MAX_TRACES if options.html else runs, options.spark,
         )  # fmt: skip
-        audited = run(request, text_callback(progress))
+        audited = run_audit(request, text_callback(progress))
     return AuditResult(audited.exit_code, audited)
 
 
 def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> AuditResult:
     from ..pipeline.audit.result import AuditResult
-    from ..pipeline.audit.stream import chunks_of_file, chunks_of_input, follow
+    from ..pipeline.audit.stream import follow, stream_file, stream_stdin
     from ..trace.values import printable
 
     lines: deque[str] = deque(maxlen=MAX_FOLLOWED_LINES)
@@ -149,7 +153,7 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
             on_line(lines[-1])
 
     log = options.logs[0] if options.logs else "-"
-    name, chunks = ("stdin", chunks_of_input()) if log == "-" else (log, chunks_of_file(Path(log)))
+    name, chunks = ("stdin", stream_stdin()) if log == "-" else (log, stream_file(Path(log)))
     return AuditResult(follow(chunks, name, options.build_reading(), options.window, add_line), None, lines)
 
 

@@ -15,18 +15,18 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.models import Model
 
-from ..bounds import CHANNELS, DESTS, SELF, Channel, Dests, SelfAddressed
+from ..bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Channel, Dests, SelfAddressed
 from ..errors import UsageError
 from ..progress import STARTING, Progress, ProgressLine, text_callback
 from ..question import (
     DEFAULT_RUNS,
+    DEFAULT_STARVATION_SENDS,
     DEFAULT_STEPS,
-    MOST_STEPS,
-    MOST_Z3_PROCESSES,
-    SENDS_BEFORE_SILENCE,
-    Question,
-    Search,
-    ask,
+    MAX_STEPS,
+    MAX_Z3_PROCESSES,
+    Problem,
+    SearchOptions,
+    build_problem,
 )
 from ..stop_reason import raise_if_interrupted
 from .results import Checked, Report, save_trace
@@ -69,18 +69,18 @@ RULES: dict[str, Rule] = {
     **dict.fromkeys(("processes", "sends", "sends_per_process", "timers", "silence"), Integer()),
     **dict.fromkeys(("duplicates", "losses", "crashes", "restarts"), Integer()),
     **dict.fromkeys(("walks", "runs", "max_states", "memory_limit"), Integer(1)),
-    "steps": Integer(1, MOST_STEPS),
+    "steps": Integer(1, MAX_STEPS),
     "seed": Integer(0, 2**63 - 1),
     "time_limit": Duration(),
     "answer_limit": Duration(),
     "dests": DESTS,
     "channel": CHANNELS,
-    "self_addressed": SELF,
+    "self_addressed": SELF_ADDRESSING_MODES,
     "engine": get_args(Engine),
     "search": get_args(SearchOrder),
 }
 Z3_RULES: dict[str, Rule] = {
-    "processes": Integer(2, MOST_Z3_PROCESSES),
+    "processes": Integer(2, MAX_Z3_PROCESSES),
     "sends": Integer(1),
     "dests": ("unicast", "multicast", "broadcast"),
     "channel": ("unordered", "fifo", "fifo-delivery"),
@@ -121,7 +121,7 @@ class CheckOptions:
     assume_symmetry: bool = False
     search: SearchOrder = "bfs"
     seed: int = 0
-    walks: int = Search.walks
+    walks: int = SearchOptions.walks
     runs: int | None = None
     sizes: bool = False
     silence: int | None = None
@@ -165,11 +165,11 @@ class CheckOptions:
     @cached_property
     def program_model(self) -> Program | None:
         """The program as a model; None without one. Its processes start on first use."""
-        from ..programs.model import program_of
+        from ..programs.model import build_program
 
-        return program_of(self.program, self.merge_states, self.timers, self.answer_limit)
+        return build_program(self.program, self.merge_states, self.timers, self.answer_limit)
 
-    def build_problem(self) -> Question:
+    def build_problem(self) -> Problem:
         """Load the model and return the verification problem. Raises a PrecedeError for a mistake in either."""
         from ..engine.limits import Limits
 
@@ -177,17 +177,19 @@ class CheckOptions:
         if model is None or (self.program is not None and self.model is not None):
             raise UsageError('give either a model, as in check("ks"), or a program, as in check(program="node a.js")')
         mode = self.mode
-        default_sends = {Mode.SILENCE: SENDS_BEFORE_SILENCE, Mode.Z3: self.max_steps}.get(mode)
+        default_sends = {Mode.SILENCE: DEFAULT_STARVATION_SENDS, Mode.Z3: self.max_steps}.get(mode)
         # Delivery stands in for the model's own claims, which could raise the default number of processes.
         properties = ("Delivery",) if mode is Mode.SILENCE else self.properties
-        problem = ask(
+        problem = build_problem(
             model, self.processes, default_sends if self.sends is None else self.sends, self.sends_per_process,
             self.dests, self.groups, self.channel, self.self_addressed, self.duplicates, self.losses, self.crashes,
             self.restarts, self.settings, self.readings, properties, self.scenario,
         )  # fmt: skip
         if mode is Mode.EXPLORE:
             keep = "fingerprints" if self.fingerprints else "rows"
-            search = Search(self.engine, self.search, keep, self.symmetry, self.seed, self.walks, self.assume_symmetry)
+            search = SearchOptions(
+                self.engine, self.search, keep, self.symmetry, self.seed, self.walks, self.assume_symmetry
+            )
             problem = replace(problem, search=search)
         return replace(problem, limits=Limits(self.max_states, self.time_limit, self.memory_limit))
 
@@ -197,61 +199,61 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Re
     with options.program_model or nullcontext():
         problem = options.build_problem()
         if progress is not None:
-            progress.text(STARTING)
+            progress.update(STARTING)
         report = _RUNNERS[options.mode](options, problem, progress)
         if options.program is not None:
             _ = report.trace  # recording it may need the program, which ends with this block
         return report
 
 
-def _explore(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
-    from ..answer import answer
+def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+    from ..answer import check_problem
 
     if progress is None:
-        return replace(answer(problem), verbose=options.verbose)
+        return replace(check_problem(problem), verbose=options.verbose)
     from ..estimate import Forecast
 
-    forecast = Forecast(problem, progress.say)
+    forecast = Forecast(problem, progress.log)
 
     def on_progress(counts: Progress) -> None:
         progress(counts)
         forecast(counts)
 
-    return replace(answer(problem, on_progress), verbose=options.verbose)
+    return replace(check_problem(problem, on_progress), verbose=options.verbose)
 
 
-def _measure_silence(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
-    from ..analyses.silence import measure_silence
+def _measure_silence(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+    from ..analyses.silence import measure_starvation
     from ..analyses.silence_report import SilenceReport
 
     assert options.silence is not None
     show = text_callback(progress)
-    result = measure_silence(problem.calls, options.silence, problem.limits, lambda n: show(f"{n.states:,} states"))
+    result = measure_starvation(problem.calls, options.silence, problem.limits, lambda n: show(f"{n.states:,} states"))
     return SilenceReport(problem, result)
 
 
-def _measure_sizes(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
+def _measure_sizes(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
     from ..analyses.sizes import measure_sizes
-    from ..analyses.sizes_report import SizesReport, run_to_largest
+    from ..analyses.sizes_report import SizesReport, record_largest_trace
 
     result = measure_sizes(problem.calls, problem.bounds, limits=problem.limits, on_progress=progress)
-    return SizesReport(problem, result, run_to_largest(problem, result))
+    return SizesReport(problem, result, record_largest_trace(problem, result))
 
 
-def _search_with_z3(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
-    from ..symbolic.bounded_answer import BoundedAnswer
-    from ..symbolic.bounded_search import search_steps
+def _search_with_z3(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+    from ..symbolic.bounded_answer import BoundedReport
+    from ..symbolic.bounded_search import check_bounded
     from ..symbolic.solver_lock import exclusive_solver
 
     with exclusive_solver():
-        result = search_steps(problem, options.max_steps, options.sends, options.time_limit, text_callback(progress))
-    return BoundedAnswer(result)
+        result = check_bounded(problem, options.max_steps, options.sends, options.time_limit, text_callback(progress))
+    return BoundedReport(result)
 
 
-def _search_directed(options: CheckOptions, problem: Question, progress: ProgressLine | None) -> Report:
-    from ..seeking.found import seek
+def _search_directed(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+    from ..seeking.found import find_violations
 
-    return seek(
+    return find_violations(
         problem.calls.loaded, problem.bounds, problem.properties, runs=options.max_runs, seed=options.seed,
         seconds=options.time_limit, on_text=text_callback(progress),
     )  # fmt: skip
@@ -316,7 +318,7 @@ def check(
     Ctrl-C and SIGTERM stop the search and then act as elsewhere in your program: by default, Ctrl-C raises
     KeyboardInterrupt and SIGTERM ends the process.
     """
-    from ..engine.limits import signals_passed_on
+    from ..engine.limits import forward_signals
 
     options = CheckOptions(
         model=model, program=program, merge_states=merge_states, timers=timers, answer_limit=answer_limit,
@@ -328,7 +330,7 @@ def check(
         sizes=sizes, silence=silence, verbose=verbose, max_states=max_states, time_limit=time_limit,
         memory_limit=memory_limit,
     )  # fmt: skip
-    with signals_passed_on():
+    with forward_signals():
         result = Checked.from_report(run_check(options))
     if options.mode is Mode.Z3:  # that search catches the KeyboardInterrupt itself
         raise_if_interrupted(result.stopped)

@@ -11,7 +11,7 @@ from precede.models import Model
 
 from ..bounds import Channel, Dests
 from ..progress import ProgressLine, text_callback
-from ..question import ask
+from ..question import build_problem
 from .model_check import Property
 from .results import Checked, save_trace
 from .validation import Duration, Integer, Rule, as_settings, several, validate
@@ -59,15 +59,15 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
 
     The folder `smt2` is made before the attempt; `save_conditions` fills it.
     """
-    problem = ask(
+    problem = build_problem(
         options.model, options.processes, options.sends, dests=options.dests, channel=options.channel,
         settings=options.settings, readings=options.readings, properties=options.properties,
     )  # fmt: skip
-    from ..symbolic.induction.theorem import hints_of, prove_model
+    from ..symbolic.induction.theorem import load_hints, prove_model
     from ..symbolic.smtlib import prepare_folder
     from ..symbolic.solver_lock import exclusive_solver
 
-    hints = hints_of(problem, options.hints)
+    hints = load_hints(problem, options.hints)
     if options.smt2 is not None:
         prepare_folder(options.smt2)
     with exclusive_solver():

@@ -63,17 +63,17 @@ class SimulateOptions:
 def run_simulation(options: SimulateOptions, progress: ProgressLine | None = None) -> SimulationResult:
     """Simulate the runs; after Ctrl-C, return those that are finished. Raises a PrecedeError for a mistake."""
     from ..loading import load_model
-    from ..pipeline.study.single import SimulationResult, simulated_often
+    from ..pipeline.study.single import SimulationResult, simulate_seeds
     from ..pipeline.study.workload import Workload
-    from ..programs.model import program_of
+    from ..programs.model import build_program
 
-    program = program_of(options.program, answer_limit=options.answer_limit)
+    program = build_program(options.program, answer_limit=options.answer_limit)
     with program or nullcontext():
         loaded = load_model(program or options.model or "", options.readings, options.settings)
         values = {field.name: getattr(options, field.name) for field in fields(Workload)}
         values["load"] = options.load or ("broadcast" if program else "multicast")
         workload = Workload(**values)
-        figures, seeds = simulated_often(loaded, workload, options.engine, options.runs, text_callback(progress))
+        figures, seeds = simulate_seeds(loaded, workload, options.engine, options.runs, text_callback(progress))
     return SimulationResult(loaded, workload, options.engine, options.runs, figures, seeds)
 
 

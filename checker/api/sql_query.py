@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
 
 from ..errors import UsageError
-from ..files import probe, write_text
+from ..files import require_writable, write_text
 from ..progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
 from .validation import Integer, validate
@@ -46,7 +46,7 @@ def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> Qu
 
     for target, flag in ((options.csv, "--csv"), (options.parquet, "--parquet")):
         if target is not None:
-            probe(Path(target), flag)
+            require_writable(Path(target), flag)
     table = _compute(options, None if options.parquet else options.rows + 1, progress)
     result = QueryResult(table, options.rows)
     if options.parquet is not None:
@@ -58,30 +58,36 @@ def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> Qu
 
 def _compute(options: QueryOptions, limit: int | None, progress: ProgressLine | None) -> pa.Table:
     """Return the first `limit` rows (None: all), computed without Spark if possible."""
-    from ..pipeline.explore.querying import SETTINGS, ask_sql, computed, open_views, whole_levels
-    from ..pipeline.places import place_of
-    from ..pipeline.quick_sql.answers import quick_answer
-    from ..pipeline.session import IN_ONE_PROCESS, check_options, resolve_master, spark_session, uri_of
-    from ..pipeline.workers import warning_without_workers
+    from ..pipeline.explore.querying import (
+        SPARK_SETTINGS,
+        collect_table,
+        read_verified_levels,
+        register_views,
+        run_query,
+    )
+    from ..pipeline.places import parse_storage_path
+    from ..pipeline.quick_sql.answers import query_with_duckdb
+    from ..pipeline.session import SINGLE_JVM_MASTER, check_options, resolve_master, spark_session, to_spark_uri
+    from ..pipeline.workers import warn_if_no_workers
 
-    folder, show = place_of(str(options.folder), "DIR").absolute(), text_callback(progress)
+    folder, show = parse_storage_path(str(options.folder), "DIR").absolute(), text_callback(progress)
     check_options(options.master, options.memory)
-    whole_levels(folder)
-    uri_of(folder)
+    read_verified_levels(folder)
+    to_spark_uri(folder)
     may_skip_spark = options.engine == "auto" and options.spark is None
-    if may_skip_spark and isinstance(folder, Path) and IN_ONE_PROCESS.fullmatch(resolve_master(options.master)):
+    if may_skip_spark and isinstance(folder, Path) and SINGLE_JVM_MASTER.fullmatch(resolve_master(options.master)):
         show("reading the tables")
-        if (table := quick_answer(folder, options.sql, limit, options.memory)) is not None:
+        if (table := query_with_duckdb(folder, options.sql, limit, options.memory)) is not None:
             return table
     show("starting Spark")
     with (
-        spark_session("query", options.master, options.memory, SETTINGS, options.spark) as session,
-        warning_without_workers(session.sparkContext),
+        spark_session("query", options.master, options.memory, SPARK_SETTINGS, options.spark) as session,
+        warn_if_no_workers(session.sparkContext),
     ):
-        open_views(session, folder)
-        frame = ask_sql(session, options.sql)
+        register_views(session, folder)
+        frame = run_query(session, options.sql)
         show("Spark computes the answer")
-        return computed(frame if limit is None else frame.limit(limit))
+        return collect_table(frame if limit is None else frame.limit(limit))
 
 
 def query(

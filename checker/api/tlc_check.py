@@ -75,7 +75,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     from ..analyses.cross_check.result import CrossCheck
     from ..analyses.cross_check.runs import TlcRun, cross_check_with_tlc, simulate_with_tlc
     from ..analyses.cross_check.specification import Specification, generate_modules, is_bundled, write_specification
-    from ..tlc import Simulation, require_counterpart, require_specification, require_symmetry, temporal_of
+    from ..tlc import Simulation, list_temporal_formulas, require_expressible, require_specification, require_symmetry
     from ..tlc.supplied import read_modules
 
     is_supplied = bool(options.generate or options.spec or options.write_spec) or not is_bundled(options.model)
@@ -85,11 +85,11 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     specification, loaded = Specification(problem, modules), problem.calls.loaded
     with specification.active():
         require_specification(loaded.name, (), problem.scenario)
-        require_counterpart(loaded.name, loaded.readings, problem.bounds, loaded.settings)
+        require_expressible(loaded.name, loaded.readings, problem.bounds, loaded.settings)
         require_specification(loaded.name, problem.properties)
         if options.write_spec is not None:
             return CrossCheck(specification, [*write_specification(problem, Path(options.write_spec))])
-        formulas = temporal_of(loaded.name) if options.temporal else ()
+        formulas = list_temporal_formulas(loaded.name) if options.temporal else ()
         if options.symmetry:
             require_symmetry(loaded.name, loaded.readings, problem.bounds, loaded.settings, formulas)
         walks = (

@@ -1,6 +1,6 @@
 """`python -m precede.checker.building` recompiles the packaged kernels whose sources have changed.
 
-It runs the sample jobs of `workloads` with the target settings of `packaged.PROCESSOR`, and writes the kernels that
+It runs the sample jobs of `workloads` with the target settings of `packaged.GENERIC_CPU`, and writes the kernels that
 they use beside their sources. `--check` writes nothing, and exits with 1 if a kernel is out of date.
 """
 
@@ -13,54 +13,58 @@ from pathlib import Path
 
 from ..engine.ahead import compile_ahead
 from ..engine.native import Kernel
-from ..engine.packaged import FILE, PROCESSOR, Packaged, as_text, packaged, write
-from .occasions import run_all
+from ..engine.packaged import GENERIC_CPU, KERNELS_FILE, PrebuiltKernel, read_prebuilt, serialize_types, write_prebuilt
+from .occasions import run_workloads
 
 ROOT = Path(__file__).parents[1]
-AGAIN = "the packaged kernels are out of date; rebuild them: python -m precede.checker.building"
+STALE_MESSAGE = "the packaged kernels are out of date; rebuild them: python -m precede.checker.building"
 
 
-def used(occasion: int) -> dict[str, tuple[Path, Packaged]]:
+def collect_used_kernels(workload: int) -> dict[str, tuple[Path, PrebuiltKernel]]:
     """Return the package's kernels that this process has used so far, by name, each with its source folder."""
     found = {}
     modules = [module for name, module in sorted(sys.modules.items()) if name.startswith("precede.checker.")]
     for kernel in {value for module in modules for value in vars(module).values() if isinstance(value, Kernel)}:
         folder = Path(kernel.function.__code__.co_filename).parent
-        for kinds, entry in kernel.entries.items():
-            found[entry.kept.name] = folder, Packaged(entry.kept, as_text(kinds), occasion)
+        for signature, entry in kernel.entries.items():
+            found[entry.compiled.name] = folder, PrebuiltKernel(entry.compiled, serialize_types(signature), workload)
     return found
 
 
-def needed() -> dict[Path, dict[str, Packaged]]:
+def collect_needed_kernels() -> dict[Path, dict[str, PrebuiltKernel]]:
     """Run the build workloads, compiling any outdated kernel, and return the kernels used, by folder and name."""
-    found: dict[str, tuple[Path, Packaged]] = {}
-    run_all(lambda occasion: found.update({name: new for name, new in used(occasion).items() if name not in found}))
-    folders: dict[Path, dict[str, Packaged]] = {file.parent: {} for file in ROOT.rglob(FILE)}
+    found: dict[str, tuple[Path, PrebuiltKernel]] = {}
+    run_workloads(
+        lambda occasion: found.update(
+            {name: new for name, new in collect_used_kernels(occasion).items() if name not in found}
+        )
+    )
+    folders: dict[Path, dict[str, PrebuiltKernel]] = {file.parent: {} for file in ROOT.rglob(KERNELS_FILE)}
     for name, (folder, kernel) in found.items():
         folders.setdefault(folder, {})[name] = kernel
     return folders
 
 
 def main(arguments: list[str]) -> int:
-    """Build or check the kernels. Restart in a subprocess first, unless the `PROCESSOR` variables are already set."""
-    if os.environ | PROCESSOR != dict(os.environ):
+    """Build or check the kernels. Restart in a subprocess first, unless the `GENERIC_CPU` variables are already set."""
+    if os.environ | GENERIC_CPU != dict(os.environ):
         return subprocess.call(
-            [sys.executable, "-m", "precede.checker.building", *arguments], env=os.environ | PROCESSOR
+            [sys.executable, "-m", "precede.checker.building", *arguments], env=os.environ | GENERIC_CPU
         )
     if arguments not in ([], ["--check"]):
         print("usage: python -m precede.checker.building [--check]", file=sys.stderr)
         return 2
     if not arguments:
-        compile_ahead([each for file in ROOT.rglob(FILE) for each in packaged(file.parent).values()])
-    folders = needed()
+        compile_ahead([each for file in ROOT.rglob(KERNELS_FILE) for each in read_prebuilt(file.parent).values()])
+    folders = collect_needed_kernels()
     if arguments:
-        stale = any(set(packaged(folder)) != set(kernels) for folder, kernels in folders.items())
-        print(AGAIN if stale else "the kernels of the package are current")
+        stale = any(set(read_prebuilt(folder)) != set(kernels) for folder, kernels in folders.items())
+        print(STALE_MESSAGE if stale else "the kernels of the package are current")
         return int(stale)
     for folder, kernels in sorted(folders.items()):
-        write(folder, kernels.values())
-        size = (folder / FILE).stat().st_size
-        print(f"{len(kernels):4} kernels, {size:9,} bytes: {(folder / FILE).relative_to(ROOT)}")
+        write_prebuilt(folder, kernels.values())
+        size = (folder / KERNELS_FILE).stat().st_size
+        print(f"{len(kernels):4} kernels, {size:9,} bytes: {(folder / KERNELS_FILE).relative_to(ROOT)}")
     return 0
 
 

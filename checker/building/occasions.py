@@ -40,7 +40,7 @@ COMMANDS = (
     "study simulate gk --processes 3 --measured 10 --channel fifo --dependence 0.5 --engine kernel",
 )
 
-SCRIPT = """
+SAMPLE_SCENARIO = """
 processes 3
 m1: 1 -> 3
 m2: 1 -> 2
@@ -48,7 +48,7 @@ m3: 2 -> 3 after m2
 arrive at 3: m3, m1
 """
 
-LOG = (
+SAMPLE_LOG = (
     (
         "overtaken by a chain",
         "a send m1 c",
@@ -64,100 +64,100 @@ LOG = (
 )
 """The executions of the log to audit: each has a name, then events as "process kind message destination"."""
 
-ANSWERS = (0, 3, 11, 12, 13)
+NORMAL_EXIT_CODES = (0, 3, 11, 12, 13)
 """The exit codes of a command that ran to a result (see `errors`)."""
 
 
-def occasions() -> Iterator[Callable[[], None]]:
+def list_workloads() -> Iterator[Callable[[], None]]:
     """Yield the sample jobs, which must run in the scratch folder that `run_workloads` prepares."""
-    yield from (partial(command, line) for line in COMMANDS)
-    yield compared_in_part
-    yield explored_by_workers
-    yield folded
-    yield partial(command, "check null --sends 4 --engine states")  # only large levels make early calls
+    yield from (partial(run_command, line) for line in COMMANDS)
+    yield exercise_symmetry_sampling
+    yield exercise_spark_tasks
+    yield exercise_digest_hash
+    yield partial(run_command, "check null --sends 4 --engine states")  # only large levels make early calls
 
 
-def run_all(after: Callable[[int], None]) -> None:
+def run_workloads(after: Callable[[int], None]) -> None:
     """Run every workload in a temporary folder, and call `after` with the index of each when it finishes."""
     with TemporaryDirectory() as folder, chdir(folder):
-        Path("script").write_text(SCRIPT)
-        Path("log").write_text("".join(lines_of_log()))
-        for number, occasion in enumerate(occasions()):
-            occasion()
+        Path("script").write_text(SAMPLE_SCENARIO)
+        Path("log").write_text("".join(format_sample_log()))
+        for number, workload in enumerate(list_workloads()):
+            workload()
             after(number)
 
 
-def lines_of_log() -> Iterator[str]:
+def format_sample_log() -> Iterator[str]:
     """Yield `SAMPLE_LOG` as JSON lines."""
-    for name, *events in LOG:
+    for name, *events in SAMPLE_LOG:
         for process, kind, message, *to in map(str.split, events):
             event = {"execution": name, "process": process, "kind": kind, "message": message}
             yield json.dumps(event | ({"destinations": to} if to else {})) + "\n"
 
 
-def command(line: str) -> None:
+def run_command(line: str) -> None:
     """Run a precede command with its output captured. Raises RuntimeError if it ends without a result."""
     from .. import cli
 
-    said = io.StringIO()
-    with redirect_stdout(said), redirect_stderr(said):
+    output = io.StringIO()
+    with redirect_stdout(output), redirect_stderr(output):
         code = cli.run(line.split())
-    if code not in ANSWERS:
-        raise RuntimeError(f"precede {line} ended with exit code {code}:\n{said.getvalue()}")
+    if code not in NORMAL_EXIT_CODES:
+        raise RuntimeError(f"precede {line} ended with exit code {code}:\n{output.getvalue()}")
 
 
-def compared_in_part() -> None:
+def exercise_symmetry_sampling() -> None:
     """Call the kernels that a large search with symmetry needs when it switches to sampling."""
     from ..bounds import Bounds
     from ..calls import ModelCalls
     from ..engine.decoding import Decoder
-    from ..engine.limits import Limits, Watch
+    from ..engine.limits import LimitMonitor, Limits
     from ..engine.past_detail import FULL
-    from ..engine.property_bits import UserJudge
+    from ..engine.property_bits import PropertyMonitor
     from ..engine.space import StateSpace
     from ..histories.closure import Closure
     from ..loading import load_model
 
     bounds = Bounds(processes=2, sends=1)
     space = StateSpace(ModelCalls(load_model("ks"), bounds), bounds, None, judge_facts=False)
-    with Watch(Limits(), None) as watch:
-        closure = Closure(space, UserJudge(Decoder(space), ()), watch, FULL, by_symmetry=True)
+    with LimitMonitor(Limits(), None) as watch:
+        closure = Closure(space, PropertyMonitor(Decoder(space), ()), watch, FULL, by_symmetry=True)
         closure.run()
-        closure._compare_some()
+        closure._switch_to_sampling()
 
 
-def explored_by_workers() -> None:
+def exercise_spark_tasks() -> None:
     """Run a small `precede explore` through the workers' tasks, without starting Spark."""
     from ..bounds import Bounds
     from ..calls import ModelCalls
     from ..engine.decoding import Decoder
-    from ..engine.limits import Limits, Watch
-    from ..engine.property_bits import UserJudge
+    from ..engine.limits import LimitMonitor, Limits
+    from ..engine.property_bits import PropertyMonitor
     from ..engine.space import StateSpace
     from ..loading import load_model
-    from ..pipeline.explore.folder import Folder
+    from ..pipeline.explore.folder import ExplorationFolder
     from ..pipeline.explore.search import SparkSearch
 
     bounds = Bounds(processes=2, sends=1, crashes=1, restarts=1)
     space = StateSpace(ModelCalls(load_model("ks"), bounds), bounds, None, judge_facts=False)
-    decoder, folder = Decoder(space), Folder(Path("explored"))
+    decoder, folder = Decoder(space), ExplorationFolder(Path("explored"))
     try:
-        marks = folder.open({})
-        with Watch(Limits(), None) as watch:
-            run = SparkSearch(space, decoder, UserJudge(decoder, ()), watch, [], folder, {})
-            run.restore(marks)
+        records = folder.open({})
+        with LimitMonitor(Limits(), None) as watch:
+            run = SparkSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [], folder, {})
+            run.restore(records)
             jobs: Any = SimpleNamespace(
                 broadcast=lambda value: SimpleNamespace(value=value),
                 cores=lambda: 1,
                 shuffle=lambda shares, expansion: list(expansion.gather(0, expansion.scatter(*shares))),
             )
-            run.run_on(jobs)
+            run.run_with_jobs(jobs)
     finally:
         folder.close()
 
 
-def folded() -> None:
+def exercise_digest_hash() -> None:
     """Call the hash kernel with which the tests compute digests."""
-    from ..pipeline.study.drawing import fold
+    from ..pipeline.study.drawing import hash_triple
 
-    fold(1, 2, 3)
+    hash_triple(1, 2, 3)

@@ -18,14 +18,21 @@ from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, S
 
 from ..bounds import Bounds
 from ..errors import ImpureModel, ModelError, Stop, UsageError
-from ..identity import freeze, identical
+from ..identity import freeze, is_identical
 from ..incarnations import tag_message
 from ..loading import LoadedModel
-from ..loading.user_code import calls_user_code, listed, one_line, one_thread, prints_to_stderr, raise_if_stop
+from ..loading.user_code import (
+    calls_user_code,
+    format_exception,
+    format_names,
+    raise_if_stop,
+    redirect_stdout_to_stderr,
+    user_code_lock,
+)
 from ..programs import Program
 from ..result import LabelCount
-from .contract import MOST_ALTERNATIVES, Contract
-from .hidden_state import Call, HiddenState
+from .contract import MAX_ALTERNATIVES, ContractChecker
+from .hidden_state import Call, HiddenStateDetector
 from .set_order import (
     CANONICAL,
     DEPENDS_ON_ORDER,
@@ -34,25 +41,27 @@ from .set_order import (
     REVERSED,
     UNCHANGED,
     SetOrder,
-    behaviour_of,
+    behaviour_key,
     orders_to_try,
 )
-from .values import defect, is_plain
+from .values import find_defect, is_plain
 
-FIRST_CALLS = 250
-SAMPLED = 1024
+FULLY_CHECKED_CALLS = 250
+FULL_CHECK_INTERVAL = 1024
 """After the first calls, one in this many calls of a built-in model is fully checked. A user's model always is."""
 
 MAY_CHANGE, HAS_SETS = 1, 2
 """The traits of an argument, as bits: it is not `is_plain`; it holds a set of two or more items."""
 
-STEPPING = ("send", "receive", "signal", "internal", "joint")
+STEP_METHODS = ("send", "receive", "signal", "internal", "joint")
 """The model methods that return a choice of steps."""
 
-CAUSES = "it may use random numbers, time, a counter, a cache, id(), or a class that it defines in each call"
+NONDETERMINISM_CAUSES = (
+    "it may use random numbers, time, a counter, a cache, id(), or a class that it defines in each call"
+)
 
 
-class ModelCalls(Contract):
+class ModelCalls(ContractChecker):
     """Checked calls of one model under given bounds. Counts label coverage, and caches nothing.
 
     The methods raise ModelError, with one line, when the model breaks its contract or raises.
@@ -68,33 +77,33 @@ class ModelCalls(Contract):
         self._is_built_in = loaded.built_in
         self._marks = loaded.labels.marks if loaded.labels else bytearray()
         self._no_marks = bytes(len(self._marks))
-        self._left: dict[bytes, int] = {}
-        self._number = 0
+        self._mark_counts: dict[bytes, int] = {}
+        self._call_count = 0
         self._calls_with_sets = 0
         self._traits: dict[int, tuple[int, Any]] = {}
-        self._hidden: HiddenState | None = None
-        if bounds.self_addressed != "forbidden" and not self._allows_own():
-            raise UsageError(_forbids_own(loaded, bounds))
+        self._hidden_state: HiddenStateDetector | None = None
+        if bounds.self_addressed != "forbidden" and not self._allows_self_addressed():
+            raise UsageError(_explain_forbidden_self_addressing(loaded, bounds))
         if bounds.losses:
-            self.model = self._for_losses()
+            self.model = self._adapt_model_to_losses()
 
-    def _for_losses(self) -> Model:
+    def _adapt_model_to_losses(self) -> Model:
         model = self._evaluate("for_losses", (self.bounds.losses,))
         if not isinstance(model, type(self.model)):
             raise ModelError(f"{self._name}.for_losses must return an instance of {self._name}")
         return model
 
-    def _allows_own(self) -> bool:
+    def _allows_self_addressed(self) -> bool:
         try:
             return self.bounds.self_addressed in self.model.own_copy_modes
         except BaseException as error:
             raise_if_stop(error)
-            raise self._raised("self_addressed", error) from error
+            raise self._error_from_exception("self_addressed", error) from error
 
     def start(self, process: int) -> State:
         """Return the initial state of `process`. Also raises ModelError if a time limit ends the call."""
         try:
-            state: State = self._call("start", self._one_state, process, self.bounds.processes)
+            state: State = self._call("start", self._validate_start, process, self.bounds.processes)
         except Stop as stop:
             if isinstance(stop, KeyboardInterrupt):
                 raise
@@ -116,7 +125,7 @@ class ModelCalls(Contract):
 
         With `--self at-send` the sender's own copy is received in the same step. If it must wait, it stays in transit.
         """
-        steps: tuple[Step, ...] = self._call("send", self._sends, state, message)
+        steps: tuple[Step, ...] = self._call("send", self._validate_send, state, message)
         if self.bounds.self_addressed != "at-send" or message.sender not in message.dests:
             return steps
         composed = []
@@ -135,37 +144,39 @@ class ModelCalls(Contract):
                 Step(after.state, others + after.packets, step.delivered + after.delivered, step.depends_on, after.name)
                 for after in self.receive(step.state, own)
             ] or [step]
-        return self._distinct("send", tuple(composed))
+        return self._deduplicate_steps("send", tuple(composed))
 
     def receive(self, state: State, packet: Packet) -> tuple[Step, ...]:
         """Return the alternative steps that receive `packet`; none if the delivery condition does not hold yet."""
-        steps: tuple[Step, ...] = self._call("receive", self._receives, state, packet)
+        steps: tuple[Step, ...] = self._call("receive", self._validate_receive, state, packet)
         return steps
 
     def signal(self, state: State, signal: Signal) -> tuple[Step, ...]:
         """Return the alternative steps that receive a signal (control message); none if it has to wait."""
-        steps: tuple[Step, ...] = self._call("signal", self._signals, state, signal)
+        steps: tuple[Step, ...] = self._call("signal", self._validate_signal, state, signal)
         return steps
 
     def internal(self, process: int, state: State) -> tuple[Step, ...]:
         """Return the spontaneous steps that `process` may take."""
         if type(self.model).internal is Model.internal:
             return ()
-        steps: tuple[Step, ...] = self._call("internal", lambda answer, _: self._internals(answer, process), state)
+        steps: tuple[Step, ...] = self._call(
+            "internal", lambda result, _: self._validate_internal(result, process), state
+        )
         return steps
 
     def joint(self, states: tuple[State, ...]) -> tuple[Joint, ...]:
         """Return the steps that all processes may take together."""
         if type(self.model).joint is Model.joint:
             return ()
-        joints: tuple[Joint, ...] = self._call("joint", self._joints, states)
+        joints: tuple[Joint, ...] = self._call("joint", self._validate_joint, states)
         return joints
 
     def facts_of_state(self, state: State) -> frozenset[Fact] | None:
         """Return the facts "d must still get M" that `state` holds; None if the model does not define them."""
         if type(self.model).state_facts is Model.state_facts:
             return None
-        facts: frozenset[Fact] = self._call("state_facts", self._facts, state)
+        facts: frozenset[Fact] = self._call("state_facts", self._validate_facts, state)
         return facts
 
     def has_facts(self) -> bool:
@@ -177,7 +188,7 @@ class ModelCalls(Contract):
         """Return the facts that `packet` carries; None if the model does not define them."""
         if type(self.model).packet_facts is Model.packet_facts:
             return None
-        facts: frozenset[Fact] = self._call("packet_facts", self._facts, packet)
+        facts: frozenset[Fact] = self._call("packet_facts", self._validate_facts, packet)
         return facts
 
     @property
@@ -191,25 +202,25 @@ class ModelCalls(Contract):
     @property
     def marks(self) -> dict[bytes, int]:
         """The number of calls so far for each combination of marks."""
-        return self._left
+        return self._mark_counts
 
     def add_marks(self, marks: dict[bytes, int]) -> None:
         """Add the coverage counts from a worker process."""
         for left, count in marks.items():
-            self._left[left] = self._left.get(left, 0) + count
+            self._mark_counts[left] = self._mark_counts.get(left, 0) + count
 
     def forget_marks(self) -> None:
         """Reset the label coverage counts."""
-        self._left = {}
+        self._mark_counts = {}
 
     @contextmanager
     def marks_apart(self) -> Iterator[None]:
         """Use fresh label counts inside the block, and restore the old ones afterwards."""
-        before, self._left = self._left, {}
+        before, self._mark_counts = self._mark_counts, {}
         try:
             yield
         finally:
-            self._left = before
+            self._mark_counts = before
 
     def labels(self, marks: dict[bytes, int] | None = None) -> tuple[LabelCount, ...] | None:
         """Return the coverage of the labelled statements over all calls so far, or over the calls counted in `marks`.
@@ -218,49 +229,51 @@ class ModelCalls(Contract):
             return None
         own = type(self.model).__module__
         owners = {cls.__name__ for cls in type(self.model).__mro__ if cls.__module__ == own}
-        return self.loaded.labels.counts(self._left if marks is None else marks, owners)
+        return self.loaded.labels.counts(self._mark_counts if marks is None else marks, owners)
 
-    def _call(self, method: str, checked: Callable[..., Any], *arguments: Any) -> Any:
+    def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
         """Call the model's `method`, and return its result as validated and normalised by `validate`."""
         if self.program:  # its replies are checked when they are parsed
             return getattr(self.program, method)(*arguments)
-        self._number = number = self._number + 1
-        with one_thread:  # models of one module share its marks
-            if not self._is_built_in or number <= FIRST_CALLS or number % SAMPLED == 0:
-                return self._call_twice(method, checked, arguments)
-            return self._call_once(method, checked, arguments)
+        self._call_count = number = self._call_count + 1
+        with user_code_lock:  # models of one module share its marks
+            if not self._is_built_in or number <= FULLY_CHECKED_CALLS or number % FULL_CHECK_INTERVAL == 0:
+                return self._call_twice(method, validate, arguments)
+            return self._call_once(method, validate, arguments)
 
-    def _call_once(self, method: str, checked: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
-        marks, left = self._marks, self._left
+    def _call_once(self, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+        marks, counts = self._marks, self._mark_counts
         marks[:] = self._no_marks
-        answer = checked(self._evaluate(method, arguments), *arguments)
+        result = validate(self._evaluate(method, arguments), *arguments)
         now = bytes(marks)
-        left[now] = left.get(now, 0) + 1
-        return answer
+        counts[now] = counts.get(now, 0) + 1
+        return result
 
-    def _call_twice(self, method: str, checked: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+    def _call_twice(self, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
         """Call the model again, to detect nondeterminism, changed arguments, hidden state and a use of set order."""
-        if self._hidden is None and not self._is_built_in:
-            self._hidden = HiddenState(self.model, self._start_all, self._repeats)
+        if self._hidden_state is None and not self._is_built_in:
+            self._hidden_state = HiddenStateDetector(self.model, self._start_all, self._is_repeatable)
         traits = 0
         for value in arguments:
             traits |= (self._traits.get(id(value)) or self._find_traits(value))[0]
         before = [*map(freeze, arguments)] if traits & MAY_CHANGE else None
-        answer = self._call_once(method, checked, arguments)
+        result = self._call_once(method, validate, arguments)
         marks = bytes(self._marks)
-        if type(answer) is not tuple or answer:
-            self._check_values(method, answer)
+        if type(result) is not tuple or result:
+            self._check_immutable(method, result)
         if before is not None and [*map(freeze, arguments)] != before:
-            raise self._broken(f"{method} changes the state or packet that it is given: return new values instead")
-        call = Call(method, checked, arguments, answer)
+            raise self._contract_error(
+                f"{method} changes the state or packet that it is given: return new values instead"
+            )
+        call = Call(method, validate, arguments, result)
         if traits & HAS_SETS:
-            answer = self._test_set_orders(call)
+            result = self._test_set_orders(call)
         else:
-            self._require_same_answer(call)
-        if self._hidden and (dependent := self._hidden.find_dependent_call(call)):
-            raise self._impure(dependent.method)
+            self._require_same_result(call)
+        if self._hidden_state and (dependent := self._hidden_state.find_dependent_call(call)):
+            raise self._nondeterminism_error(dependent.method)
         self._marks[:] = marks
-        return answer
+        return result
 
     def _find_traits(self, value: Any) -> tuple[int, Any]:
         """Walk an argument once, and cache its traits by address. The entry holds the value, so the address stays."""
@@ -272,49 +285,49 @@ class ModelCalls(Contract):
 
     def _repeat(self, call: Call, order: SetOrder | None = None) -> Any:
         """Repeat a call with its sets in `order`. Return `call.result` itself if the new result is identical."""
-        method, checked, arguments, answer = call
-        again = self._evaluate(method, _equal_but_other(map(order.apply, arguments) if order else arguments))
-        if again is None and method in STEPPING and not answer:
-            return answer
-        again = checked(again, *arguments)
-        return answer if identical(again, answer) else again
+        method, validate, arguments, result = call
+        again = self._evaluate(method, _copy_packets(map(order.apply, arguments) if order else arguments))
+        if again is None and method in STEP_METHODS and not result:
+            return result
+        again = validate(again, *arguments)
+        return result if is_identical(again, result) else again
 
-    def _repeats(self, call: Call, order: SetOrder | None = None) -> bool:
+    def _is_repeatable(self, call: Call, order: SetOrder | None = None) -> bool:
         try:
-            return self._repeat(call, order) is call.answer
+            return self._repeat(call, order) is call.result
         except ModelError:
             return False
 
-    def _require_same_answer(self, call: Call) -> None:
-        if self._repeat(call) is not call.answer:
-            raise self._impure(call.method)
+    def _require_same_result(self, call: Call) -> None:
+        if self._repeat(call) is not call.result:
+            raise self._nondeterminism_error(call.method)
 
     def _test_set_orders(self, call: Call) -> Any:
         """Raise ModelError if the behaviour depends on the order of a set; else return the result to use."""
         self._calls_with_sets = count = self._calls_with_sets + 1
-        answer, rule = call.answer, self.channel_rule
+        result, rule = call.result, self.channel_rule
         for order in orders_to_try(count):
             try:
                 again = self._repeat(call, order)
-                if again is call.answer:
+                if again is call.result:
                     continue
-                if call.method in STEPPING and behaviour_of(again, rule) == behaviour_of(call.answer, rule):
+                if call.method in STEP_METHODS and behaviour_key(again, rule) == behaviour_key(call.result, rule):
                     # Schedules name alternatives and packets by position, so identical arguments must give one order.
-                    answer = self._repeat(call, CANONICAL)
-                    if answer is call.answer or behaviour_of(answer, rule) == behaviour_of(call.answer, rule):
+                    result = self._repeat(call, CANONICAL)
+                    if result is call.result or behaviour_key(result, rule) == behaviour_key(call.result, rule):
                         continue
             except ModelError:
                 pass
-            self._require_same_answer(call)
-            if not self._repeats(call, UNCHANGED) and not self._depends_on_insertion(call):
-                return call.answer
-            if self._hidden and self._hidden.find_dependent_call(call):
-                raise self._impure(call.method)
+            self._require_same_result(call)
+            if not self._is_repeatable(call, UNCHANGED) and not self._depends_on_insertion(call):
+                return call.result
+            if self._hidden_state and self._hidden_state.find_dependent_call(call):
+                raise self._nondeterminism_error(call.method)
             raise ImpureModel(
                 f"{self._name}.{call.method} {DEPENDS_ON_ORDER}, keep the items in a tuple, or give one alternative "
                 "for each choice"
             )
-        return answer
+        return result
 
     def _depends_on_insertion(self, call: Call) -> bool:
         """Return whether the behaviour differs between plain frozensets that were built in different orders."""
@@ -322,7 +335,7 @@ class ModelCalls(Contract):
         for order in (*REBUILT, CANONICAL):
             try:
                 again = self._repeat(call, order)
-                outcomes.add(behaviour_of(again, self.channel_rule) if call.method in STEPPING else freeze(again))
+                outcomes.add(behaviour_key(again, self.channel_rule) if call.method in STEP_METHODS else freeze(again))
             except ModelError:
                 outcomes.add(None)
         return len(outcomes) > 1
@@ -332,14 +345,14 @@ class ModelCalls(Contract):
         for process in range(self.bounds.processes, 0, -1):
             self._evaluate("start", (process, self.bounds.processes))
 
-    def _impure(self, method: str) -> ModelError:
+    def _nondeterminism_error(self, method: str) -> ModelError:
         """Return the error for two different results of one call, and reset the model's variables for a later check."""
-        if self._hidden is None or not (paths := self._hidden.initial.changed_paths()):
-            return ImpureModel(f"{self._name}.{method} gave two answers to the same call: {CAUSES}")
-        self._hidden.initial.restore()
+        if self._hidden_state is None or not (paths := self._hidden_state.initial.changed_paths()):
+            return ImpureModel(f"{self._name}.{method} gave two answers to the same call: {NONDETERMINISM_CAUSES}")
+        self._hidden_state.initial.restore()
         return ImpureModel(
             f"{self._name}.{method} gave two answers to the same call: the model keeps state outside its state, in "
-            f"{listed(paths, 3)}; move it into the state that start and each Step return"
+            f"{format_names(paths, 3)}; move it into the state that start and each Step return"
         )
 
     @calls_user_code
@@ -347,59 +360,61 @@ class ModelCalls(Contract):
         """Run the model's method. A generator is consumed here, since that runs the model's code too."""
         try:
             if self._is_built_in:
-                answer = getattr(self.model, method)(*arguments)
-                return answer if answer is None or type(answer) is Step else self._collected(method, answer)
-            if self.bounds.restarts and self._hidden:
-                self._hidden.clear_cached_messages()
-            with prints_to_stderr():
-                return self._collected(method, getattr(self.model, method)(*arguments))
+                result = getattr(self.model, method)(*arguments)
+                return result if result is None or type(result) is Step else self._collect_steps(method, result)
+            if self.bounds.restarts and self._hidden_state:
+                self._hidden_state.clear_cached_messages()
+            with redirect_stdout_to_stderr():
+                return self._collect_steps(method, getattr(self.model, method)(*arguments))
         except BaseException as error:
             raise_if_stop(error)
             if isinstance(error, ModelError):  # from a wrapped model; the message is already complete
                 raise
-            raise self._raised(method, error) from error
+            raise self._error_from_exception(method, error) from error
 
-    def _collected(self, method: str, answer: Any) -> Any:
-        if answer is None or isinstance(answer, Step) or method not in STEPPING:
-            return answer
-        if isinstance(answer, (list, tuple)):
-            return tuple(answer[: MOST_ALTERNATIVES + 1])
-        if isinstance(answer, Iterable) and not isinstance(answer, str | bytes | dict):
-            return tuple(islice(answer, MOST_ALTERNATIVES + 1))
-        return answer
+    def _collect_steps(self, method: str, result: Any) -> Any:
+        if result is None or isinstance(result, Step) or method not in STEP_METHODS:
+            return result
+        if isinstance(result, (list, tuple)):
+            return tuple(result[: MAX_ALTERNATIVES + 1])
+        if isinstance(result, Iterable) and not isinstance(result, str | bytes | dict):
+            return tuple(islice(result, MAX_ALTERNATIVES + 1))
+        return result
 
-    def _raised(self, method: str, error: BaseException) -> ModelError:
+    def _error_from_exception(self, method: str, error: BaseException) -> ModelError:
         frames = traceback.extract_tb(error.__traceback__)
-        files = self._files()
-        place = next((frame for frame in reversed(frames) if frame.filename in files), frames[-1])
-        return self._broken(f"{method} raised {one_line(error)} ({place.filename}, line {place.lineno})")
+        files = self._source_files()
+        location = next((frame for frame in reversed(frames) if frame.filename in files), frames[-1])
+        return self._contract_error(
+            f"{method} raised {format_exception(error)} ({location.filename}, line {location.lineno})"
+        )
 
-    def _files(self) -> set[str]:
+    def _source_files(self) -> set[str]:
         """Return the source files of the model's class and its base classes."""
         classes = [cls for cls in type(self.model).__mro__ if cls not in Model.__mro__]
         members = [member for cls in classes for member in vars(cls).values()]
         return {member.__code__.co_filename for member in members if inspect.isfunction(member)}
 
-    def _check_values(self, method: str, answer: Any) -> None:
-        if method in ("state_facts", "packet_facts") or is_plain(answer):
+    def _check_immutable(self, method: str, result: Any) -> None:
+        if method in ("state_facts", "packet_facts") or is_plain(result):
             return
         if method == "joint":
-            states, controls = [state for joint in answer for state in joint.states], []
+            states, controls = [state for joint in result for state in joint.states], []
         else:
-            states = [answer] if method == "start" else [step.state for step in answer]
-            controls = [] if method == "start" else [p.control for step in answer for p in step.packets]
+            states = [result] if method == "start" else [step.state for step in result]
+            controls = [] if method == "start" else [p.control for step in result for p in step.packets]
         for what, values in (("state", states), ("control information", controls)):
-            found = next((words for value in values if (words := defect(value))), None)
+            found = next((words for value in values if (words := find_defect(value))), None)
             if found:
-                raise self._broken(f"{method} returns {what} that holds {found}")
+                raise self._contract_error(f"{method} returns {what} that holds {found}")
 
 
-def _equal_but_other(arguments: Iterable[Any]) -> tuple[Any, ...]:
+def _copy_packets(arguments: Iterable[Any]) -> tuple[Any, ...]:
     """Return the arguments with packets copied, which exposes a model that relies on object identity."""
     return tuple([Packet(*value) if type(value) is Packet else value for value in arguments])
 
 
-def _forbids_own(loaded: LoadedModel, bounds: Bounds) -> str:
+def _explain_forbidden_self_addressing(loaded: LoadedModel, bounds: Bounds) -> str:
     """Say which reading forbids self-addressed messages, and what to choose instead."""
     model = loaded.model
     for reading_id, (field, reading) in model.readings().items():

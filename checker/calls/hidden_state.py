@@ -17,9 +17,9 @@ from precede.models import Model
 from ..incarnations import holds_tagged_message
 from .variables import Snapshot, cache_table
 
-MAX_CALLS = 64
+MAX_STORED_CALLS = 64
 """This many of the first calls are stored for repetition, and as many of the latest."""
-FREE_SECONDS = 0.5
+FULL_TEST_SECONDS = 0.5
 """Once repeated calls have taken this much CPU time, only a sample of the calls is tested."""
 SECONDS_PER_CALL = 5e-6
 """The mean overhead per call that the sampling aims at."""
@@ -31,12 +31,12 @@ class Call(NamedTuple):
     """A completed model call, with its validator and its validated result."""
 
     method: str
-    checked: Callable[..., Any]
+    validate: Callable[..., Any]
     arguments: tuple[Any, ...]
-    answer: Any
+    result: Any
 
 
-class HiddenState:
+class HiddenStateDetector:
     """Watches the variables of one model, and tests whether their changes affect its results."""
 
     def __init__(self, model: Model, start_all: Callable[[], None], repeats: Callable[[Call], bool]) -> None:
@@ -56,20 +56,20 @@ class HiddenState:
         if len(sys.modules) != self._modules:  # the model may have imported a module that has variables
             with self.initial.restored():
                 self.initial, self._started, self._modules = Snapshot(self._model), None, len(sys.modules)
-        if self._count <= 2 * MAX_CALLS:
+        if self._count <= 2 * MAX_STORED_CALLS:
             self._calls.append(call)
         else:
-            self._calls[MAX_CALLS + self._count % MAX_CALLS] = call
+            self._calls[MAX_STORED_CALLS + self._count % MAX_STORED_CALLS] = call
             if self._count < self._next_test:
                 return None
         if call.method == "start" or self.initial.is_current():
             self._next_test = self._count + self.initial.size // ITEMS_PER_CALL
             return None
         began = time.process_time()
-        found = self._test(call)
+        found = self._find_unrepeatable_call(call)
         seconds = time.process_time() - began
         self._seconds += seconds
-        if self._seconds > FREE_SECONDS:
+        if self._seconds > FULL_TEST_SECONDS:
             self._next_test = self._count + int(seconds / SECONDS_PER_CALL)
         return found
 
@@ -83,7 +83,7 @@ class HiddenState:
                 misses = 0
             self._misses[function] = misses
 
-    def _test(self, call: Call) -> Call | None:
+    def _find_unrepeatable_call(self, call: Call) -> Call | None:
         with self.initial.restored():
             if self._started is None:  # `start` may store constants, such as the number of processes
                 self._start_all()

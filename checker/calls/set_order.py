@@ -9,7 +9,7 @@ from typing import Any
 
 from precede.models import Message, Step
 
-from ..identity import ATOMS, freeze, identified_as_frozenset, shape_of
+from ..identity import ATOMIC_TYPES, freeze, identified_as_frozenset, shape_of
 
 MAX_CACHED = 1 << 15
 """The cache of copies is emptied when it has this many entries."""
@@ -42,57 +42,59 @@ class SetOrder:
         key: Hashable = id(value)
         if cached := self._copies.get(key):
             return cached[0]
-        kind = type(value)
-        if (kind is tuple or kind is frozenset) and ATOMS.issuperset(map(type, value)):
-            if kind is tuple or len(value) < 2:
+        value_type = type(value)
+        if (value_type is tuple or value_type is frozenset) and ATOMIC_TYPES.issuperset(map(type, value)):
+            if value_type is tuple or len(value) < 2:
                 return value
             if cached := self._copies.get(key := tuple(value)):  # such sets are few, and share their copies
                 return cached[0]
-        if kind in ATOMS or isinstance(value, Message):
+        if value_type in ATOMIC_TYPES or isinstance(value, Message):
             return value
-        shape = None if kind is tuple or kind is frozenset else shape_of(kind)
+        shape = None if value_type is tuple or value_type is frozenset else shape_of(value_type)
         parts = value if shape is None else shape.split(value)
-        copies = [part if type(part) in ATOMS else self.apply(part) for part in parts]
-        if kind is frozenset and len(copies) > 1:
+        copies = [part if type(part) in ATOMIC_TYPES else self.apply(part) for part in parts]
+        if value_type is frozenset and len(copies) > 1:
             copy = self._rebuild(copies)
         elif all(map(is_, copies, parts)):
             copy = value
         else:
-            copy = kind(copies) if shape is None else shape.build(copies)
+            copy = value_type(copies) if shape is None else shape.build(copies)
         if len(self._copies) >= MAX_CACHED:
             self._copies.clear()
         self._copies[key] = copy, value
         return copy
 
 
-def _permuted(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
+def _make_set_order(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
     """Return a `SetOrder` whose sets, and all sets computed from them, iterate in the order given by `permute`."""
 
     def iterate(self: Any) -> Iterator[Any]:
         return iter(self.order or permute([*frozenset.__iter__(self)]))
 
-    def inherit(operation: Callable[..., Any]) -> Callable[..., Any]:
+    def preserve_order(operation: Callable[..., Any]) -> Callable[..., Any]:
         def method(*operands: Any) -> Any:
             result = operation(*operands)
-            return kind(result) if type(result) is frozenset and len(result) > 1 else result
+            return set_class(result) if type(result) is frozenset and len(result) > 1 else result
 
         return method
 
     def rebuild(items: list[Any]) -> frozenset[Any]:
         order = permute(items)
-        copy = kind(order)  # `set(copy)` bypasses `__iter__`, but sees the order of insertion where hashes collide
+        copy = set_class(order)  # `set(copy)` bypasses `__iter__`, but sees the order of insertion where hashes collide
         copy.order = order
         return copy  # type: ignore[no-any-return]
 
-    members = {name: inherit(getattr(frozenset, name)) for name in _OPERATIONS}
-    kind: Any = identified_as_frozenset(type("frozenset", (frozenset,), members | {"__iter__": iterate, "order": ()}))
+    members = {name: preserve_order(getattr(frozenset, name)) for name in _OPERATIONS}
+    set_class: Any = identified_as_frozenset(
+        type("frozenset", (frozenset,), members | {"__iter__": iterate, "order": ()})
+    )
     return SetOrder(rebuild)
 
 
-UNCHANGED = _permuted(list)
+UNCHANGED = _make_set_order(list)
 """The control experiment: a model whose result changes here reacts to the copying, and not to the order."""
-REVERSED = _permuted(lambda items: items[::-1])
-ROTATED = (_permuted(lambda items: items[1:] + items[:1]), _permuted(lambda items: items[2:] + items[:2]))
+REVERSED = _make_set_order(lambda items: items[::-1])
+ROTATED = (_make_set_order(lambda items: items[1:] + items[:1]), _make_set_order(lambda items: items[2:] + items[:2]))
 """With REVERSED, these put each of up to four items first."""
 CANONICAL = SetOrder(lambda items: frozenset(sorted(items, key=hash)))
 """Plain frozensets whose order does not depend on how they were built."""
@@ -105,16 +107,16 @@ def orders_to_try(number: int) -> tuple[SetOrder, ...]:
     return (REVERSED, *ROTATED, *REBUILT) if number <= ROTATED_CALLS or number % ROTATED_SAMPLE == 0 else (REVERSED,)
 
 
-def behaviour_of(answer: Any, channel: str) -> Hashable:
+def behaviour_key(steps: Any, channel: str) -> Hashable:
     """Return a key for comparing sets of alternative steps. It ignores their order, and any order of packets that the
     `channel` semantics does not preserve."""
 
-    def packets_of(step: Step) -> Hashable:
+    def packets_key(step: Step) -> Hashable:
         if channel == "unordered":
             return frozenset(Counter(map(freeze, step.packets)).items())
         return freeze(tuple(sorted(step.packets, key=lambda packet: packet.to)))
 
     return frozenset(
-        (freeze(step._replace(packets=(), name="")), packets_of(step)) if isinstance(step, Step) else freeze(step)
-        for step in answer
+        (freeze(step._replace(packets=(), name="")), packets_key(step)) if isinstance(step, Step) else freeze(step)
+        for step in steps
     )

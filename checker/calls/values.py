@@ -11,11 +11,11 @@ from typing import Any
 from ..identity import is_library_value, slots_of
 from ..loading.user_code import raise_if_stop
 
-DEEPEST = 50
+MAX_DEPTH = 50
 """The deepest nesting of values that a trace can store."""
 
-ATOMS = frozenset({int, str, bool, float, complex, bytes, NoneType, range, type})
-INSTEAD = {
+SCALAR_TYPES = frozenset({int, str, bool, float, complex, bytes, NoneType, range, type})
+IMMUTABLE_ALTERNATIVES = {
     list: "a list: use a tuple",
     bytearray: "a bytearray: use bytes",
     set: "a set: use a frozenset",
@@ -24,12 +24,12 @@ INSTEAD = {
 
 
 def is_plain(value: Any) -> bool:
-    """Whether `value` is nested tuples and frozensets of atoms, so that it has no `defect` and cannot be changed.
+    """Whether `value` is nested tuples and frozensets of atoms, so that it has no `find_defect` and cannot be changed.
 
-    This is many times as fast as `defect`, because it takes a whole level of the value at a time, in C.
+    This is many times as fast as `find_defect`, because it takes a whole level of the value at a time, in C.
     """
     level = [value]
-    for _ in range(DEEPEST):
+    for _ in range(MAX_DEPTH):
         kinds = set(map(type, level))
         if not kinds <= _plain_kinds:
             if not all(map(_holds_only_items, kinds - _plain_kinds)):
@@ -42,7 +42,7 @@ def is_plain(value: Any) -> bool:
     return False
 
 
-_plain_kinds = set(ATOMS)
+_plain_kinds = set(SCALAR_TYPES)
 
 
 def _holds_only_items(kind: type) -> bool:
@@ -50,48 +50,48 @@ def _holds_only_items(kind: type) -> bool:
     return issubclass(kind, tuple | frozenset) and not kind.__dictoffset__ and not slots_of(kind)
 
 
-def defect(value: Any, level: int = 0) -> str | None:
+def find_defect(value: Any, level: int = 0) -> str | None:
     """Return why `value` cannot be a state, as a phrase to follow "holds"; None if it is immutable and hashable."""
-    if level > DEEPEST:
-        return f"values nested deeper than {DEEPEST} levels: keep them flat"
-    kind = type(value)
-    if kind in ATOMS or isinstance(value, Enum):
+    if level > MAX_DEPTH:
+        return f"values nested deeper than {MAX_DEPTH} levels: keep them flat"
+    value_type = type(value)
+    if value_type in SCALAR_TYPES or isinstance(value, Enum):
         return None
     if isinstance(value, tuple | frozenset):
-        if ATOMS.issuperset(map(type, value)):
+        if SCALAR_TYPES.issuperset(map(type, value)):
             return None
-        return next((found for part in value if (found := defect(part, level + 1))), None)
-    for unfit, words in INSTEAD.items():
-        if isinstance(value, unfit):
-            return words
-    if getattr(kind, "__eq__", None) is object.__eq__:
-        return f"{a(value)}, which is equal only to itself: use a NamedTuple or a frozen dataclass"
+        return next((found for part in value if (found := find_defect(part, level + 1))), None)
+    for mutable_type, advice in IMMUTABLE_ALTERNATIVES.items():
+        if isinstance(value, mutable_type):
+            return advice
+    if getattr(value_type, "__eq__", None) is object.__eq__:
+        return f"{type_with_article(value)}, which is equal only to itself: use a NamedTuple or a frozen dataclass"
     try:
         hash(value)
     except BaseException as error:
         raise_if_stop(error)
-        return f"{a(value)}, which cannot be hashed: use a NamedTuple or a frozen dataclass"
-    return next((found for part in _parts(value) if (found := defect(part, level + 1))), None)
+        return f"{type_with_article(value)}, which cannot be hashed: use a NamedTuple or a frozen dataclass"
+    return next((found for part in _attribute_values(value) if (found := find_defect(part, level + 1))), None)
 
 
-def a(value: Any) -> str:
+def type_with_article(value: Any) -> str:
     """Return the type name of `value` with its article, such as "an int"."""
     name = type(value).__name__
     return f"an {name}" if name[0] in "aeiouAEIOU" else f"a {name}"
 
 
-def _parts(value: Any) -> list[Any]:
+def _attribute_values(value: Any) -> list[Any]:
     """Return the values of an object's fields, attributes and slots."""
     if is_library_value(type(value)):
         return []
     if is_dataclass(value) and not isinstance(value, type):
         return [getattr(value, f.name) for f in fields(value)]
-    slots = [name for kind in type(value).__mro__ for name in _slots(kind)]
+    slots = [name for kind in type(value).__mro__ for name in _slot_names(kind)]
     attributes = getattr(value, "__dict__", {})
     return [*attributes.values(), *(getattr(value, name) for name in slots if hasattr(value, name))]
 
 
-def _slots(kind: type) -> tuple[str, ...]:
-    slots = kind.__dict__.get("__slots__", ())
+def _slot_names(cls: type) -> tuple[str, ...]:
+    slots = cls.__dict__.get("__slots__", ())
     names = (slots,) if isinstance(slots, str) else tuple(slots)
     return tuple(name for name in names if name not in ("__dict__", "__weakref__"))

@@ -23,9 +23,9 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from precede.models import Model
 
-from ..identity import ATOMS, shape_of, slots_of
+from ..identity import ATOMIC_TYPES, shape_of, slots_of
 
-_WRAPPED = {
+_WRAPPER_ATTRIBUTES = {
     MethodType: ("__func__", "__self__"),
     BuiltinMethodType: ("__self__",),
     property: ("fget",),
@@ -51,7 +51,7 @@ class Snapshot:
     """The saved values of a model's variables. `size` is their total number of items."""
 
     def __init__(self, model: Model) -> None:
-        finder = _Finder(model)
+        finder = _VariableFinder(model)
         self._variables = list(finder.variables())
         self.cached_functions = finder.cached_functions
         self._live = [variable.live for variable in self._variables]
@@ -60,12 +60,12 @@ class Snapshot:
 
     def is_current(self) -> bool:
         """Return whether all variables still have the saved values."""
-        return _equal(self._live, self._saved)
+        return _is_equal(self._live, self._saved)
 
     def changed_paths(self) -> list[str]:
         """Return the names of the variables that have changed, such as `self.seen`."""
         paths = []
-        for variable, saved in self._changed():
+        for variable, saved in self._changed_variables():
             if variable.path.endswith((".", " ")):  # a namespace
                 now = variable.read()
                 names = (name for name in now | saved if now.get(name, _MISSING) is not saved.get(name, _MISSING))
@@ -76,13 +76,13 @@ class Snapshot:
 
     def restore(self) -> None:
         """Give all variables their saved values."""
-        for variable, saved in self._changed():
+        for variable, saved in self._changed_variables():
             variable.write(saved)
 
     @contextmanager
     def restored(self) -> Iterator[None]:
         """Give all variables their saved values inside the block, and their present ones after it."""
-        present = [(variable, variable.read()) for variable, _ in self._changed()]
+        present = [(variable, variable.read()) for variable, _ in self._changed_variables()]
         try:
             self.restore()
             yield
@@ -91,9 +91,9 @@ class Snapshot:
             for variable, value in present:
                 variable.write(value)
 
-    def _changed(self) -> list[tuple[Variable, Any]]:
+    def _changed_variables(self) -> list[tuple[Variable, Any]]:
         pairs = zip(self._variables, self._saved, strict=True)
-        return [(variable, saved) for variable, saved in pairs if not _equal(variable.live, saved)]
+        return [(variable, saved) for variable, saved in pairs if not _is_equal(variable.live, saved)]
 
 
 @contextmanager
@@ -102,7 +102,7 @@ def isolate_caches(model: Model) -> Iterator[None]:
 
     Caches are keyed by `==`, so a stand-in for a number would otherwise be returned for the number itself.
     """
-    finder = _Finder(model, enters_built_in=True)
+    finder = _VariableFinder(model, enters_built_in=True)
     saved = [(variable, variable.read()) for variable in finder.variables()]
     for clear in finder.cache_clearers:
         clear()
@@ -112,11 +112,11 @@ def isolate_caches(model: Model) -> Iterator[None]:
         for clear in finder.cache_clearers:
             clear()
         for variable, value in saved:
-            if not _equal(variable.live, value):
+            if not _is_equal(variable.live, value):
                 variable.write(value)
 
 
-class _Finder:
+class _VariableFinder:
     """Traverses all objects that the code of a model can reach."""
 
     def __init__(self, model: Model, enters_built_in: bool = False) -> None:
@@ -133,33 +133,33 @@ class _Finder:
         while self._queue:
             while self._queue:
                 path, value = self._queue.popleft()
-                if type(value) not in ATOMS and id(value) not in seen:
+                if type(value) not in ATOMIC_TYPES and id(value) not in seen:
                     seen[id(value)] = value
                     yield from self._visit(path, value)
             self._queue += [
                 (f"the global {name}", value)
                 for namespace in self._modules.values()
                 for name, value in _select(namespace, self._names).items()
-                if type(value) not in ATOMS and id(value) not in seen
+                if type(value) not in ATOMIC_TYPES and id(value) not in seen
             ]
         for namespace in self._modules.values():
-            yield _globals(namespace, self._names)
+            yield _globals_variable(namespace, self._names)
 
     def _visit(self, path: str, value: Any) -> Iterator[Variable]:
-        kind = type(value)
-        if kind in _WRAPPED:
-            self._queue += [(path, getattr(value, name)) for name in _WRAPPED[kind]]
-        elif kind is FunctionType:
+        value_type = type(value)
+        if value_type in _WRAPPER_ATTRIBUTES:
+            self._queue += [(path, getattr(value, name)) for name in _WRAPPER_ATTRIBUTES[value_type]]
+        elif value_type is FunctionType:
             yield from self._visit_function(value)
-        elif kind is CellType:
-            yield _attributes(path, value, {"cell_contents": CellType.cell_contents})
+        elif value_type is CellType:
+            yield _slots_variable(path, value, {"cell_contents": CellType.cell_contents})
             with suppress(ValueError):
                 self._queue.append((path, value.cell_contents))
         elif isinstance(value, ModuleType):
-            if self._is_own(value.__name__):
+            if self._is_user_module(value.__name__):
                 self._modules[id(vars(value))] = vars(value)
         elif isinstance(value, type):
-            if self._is_own(value.__module__):
+            if self._is_user_module(value.__module__):
                 yield from self._visit_class(value)
         else:
             yield from self._visit_items(path, value)
@@ -168,17 +168,17 @@ class _Finder:
     def _visit_function(self, function: FunctionType) -> Iterator[Variable]:
         name = function.__name__
         self._queue += [(f"{name}.{key}", part) for key, part in vars(function).items()]
-        if not self._is_own(function.__globals__.get("__name__", "")):
+        if not self._is_user_module(function.__globals__.get("__name__", "")):
             return
         self._modules[id(function.__globals__)] = function.__globals__
-        names = set(_names_in(function.__code__))
+        names = set(_referenced_names(function.__code__))
         self._names |= names
         self._queue += _select(sys.modules, names).items()  # imports inside the function
         cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
         self._queue += [(f"the closure variable {free}", cell) for free, cell in cells if not free.startswith("__")]
         defaults = *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()
         self._queue += [(f"a default argument of {name}", default) for default in defaults]
-        yield _container(f"{name}.", vars(function))
+        yield _container_variable(f"{name}.", vars(function))
 
     def _visit_class(self, cls: type) -> Iterator[Variable]:
         members = vars(cls)
@@ -199,7 +199,7 @@ class _Finder:
 
     def _visit_items(self, path: str, value: Any) -> Iterator[Variable]:
         if isinstance(value, dict | list | set | deque | bytearray):
-            yield _container(path, value)
+            yield _container_variable(path, value)
         elif variable := _library_variable(path, value):
             yield variable
             items = variable.read()
@@ -208,26 +208,28 @@ class _Finder:
             self._queue += [(path, item) for item in (value.values() if isinstance(value, dict) else value)]
 
     def _visit_attributes(self, path: str, value: Any) -> Iterator[Variable]:
-        kind = type(value)
-        has_dict = kind.__dictoffset__ or isinstance(value, threading.local)
+        value_type = type(value)
+        has_dict = value_type.__dictoffset__ or isinstance(value, threading.local)
         attributes = vars(value) if has_dict else {}
         if "__wrapped__" in attributes:  # such as a function under functools.cache
             self._queue.append((path, function := attributes["__wrapped__"]))
-            if kind is _CACHED_FUNCTION and self._is_own(getattr(function, "__module__", None) or "builtins"):
+            if value_type is _CACHED_FUNCTION and self._is_user_module(
+                getattr(function, "__module__", None) or "builtins"
+            ):
                 self.cached_functions.append(value)
-            if hasattr(kind, "cache_clear"):
+            if hasattr(value_type, "cache_clear"):
                 self.cache_clearers.append(value.cache_clear)
-        if not isinstance(value, _NAMESPACES) and not self._is_own(kind.__module__):
+        if not isinstance(value, _NAMESPACES) and not self._is_user_module(value_type.__module__):
             return
-        self._queue.append(("", kind))
+        self._queue.append(("", value_type))
         if has_dict and not isinstance(value, Enum):
-            yield _container(f"{path}.", attributes)
-        if slots := slots_of(kind):
-            yield (variable := _attributes(f"{path}.", value, slots))
+            yield _container_variable(f"{path}.", attributes)
+        if slots := slots_of(value_type):
+            yield (variable := _slots_variable(f"{path}.", value, slots))
             attributes = attributes | variable.read()
         self._queue += [(f"{path}.{name}", part) for name, part in attributes.items()]
 
-    def _is_own(self, module: str) -> bool:
+    def _is_user_module(self, module: str) -> bool:
         """Return whether a module is the user's code and not a library."""
         package = module.partition(".")[0]
         if package == "precede" or package.startswith("namedtuple_"):
@@ -257,7 +259,7 @@ def _is_bookkeeping(cls: type, name: str) -> bool:
     return name in ("_fields", "_field_defaults")
 
 
-class _Live:
+class _LiveView:
     """A proxy whose `==` compares the current value of `read()`."""
 
     def __init__(self, read: Callable[[], Any]) -> None:
@@ -269,7 +271,7 @@ class _Live:
     __hash__ = None  # type: ignore[assignment]
 
 
-def _container(path: str, value: Any) -> Variable:
+def _container_variable(path: str, value: Any) -> Variable:
     base: Any = next(base for base in (OrderedDict, dict, list, set, deque, bytearray) if isinstance(value, base))
 
     def write(saved: Any) -> None:
@@ -279,7 +281,7 @@ def _container(path: str, value: Any) -> Variable:
     return Variable(path, value, partial(base, value), write)
 
 
-def _globals(namespace: dict[str, Any], names: set[str]) -> Variable:
+def _globals_variable(namespace: dict[str, Any], names: set[str]) -> Variable:
     """Return the globals of a module as a variable. Only those that the model names are ever written."""
 
     def write(saved: dict[str, Any]) -> None:
@@ -290,7 +292,7 @@ def _globals(namespace: dict[str, Any], names: set[str]) -> Variable:
     return Variable("the global ", namespace, namespace.copy, write)
 
 
-def _attributes(path: str, owner: Any, descriptors: dict[str, Any]) -> Variable:
+def _slots_variable(path: str, owner: Any, descriptors: dict[str, Any]) -> Variable:
     def read() -> dict[str, Any]:
         values = {}
         for name, descriptor in descriptors.items():
@@ -304,7 +306,7 @@ def _attributes(path: str, owner: Any, descriptors: dict[str, Any]) -> Variable:
         for name, value in saved.items():
             descriptors[name].__set__(owner, value)
 
-    return Variable(path, _Live(read), read, write)
+    return Variable(path, _LiveView(read), read, write)
 
 
 def _library_variable(path: str, value: Any) -> Variable | None:
@@ -325,7 +327,7 @@ def _library_variable(path: str, value: Any) -> Variable | None:
         return _cached_results(path, value)
     else:
         return None
-    return Variable(path, _Live(read), read, write)
+    return Variable(path, _LiveView(read), read, write)
 
 
 def cache_table(function: Any) -> dict[Any, Any]:
@@ -340,26 +342,26 @@ def _cached_results(path: str, function: Any) -> Variable:
 
     def shared() -> dict[Any, Any]:
         kind = type(next(iter(table.values()), None))
-        return {} if kind in ATOMS or not shape_of(kind).is_mutable else table
+        return {} if kind in ATOMIC_TYPES or not shape_of(kind).is_mutable else table
 
-    return Variable(path, _Live(shared), lambda: dict(shared()), _container(path, table).write)
+    return Variable(path, _LiveView(shared), lambda: dict(shared()), _container_variable(path, table).write)
 
 
 def _select(namespace: dict[str, Any], names: set[str]) -> dict[str, Any]:
     return {name: namespace[name] for name in sorted(names & namespace.keys())}
 
 
-def _names_in(code: CodeType) -> Iterator[str]:
+def _referenced_names(code: CodeType) -> Iterator[str]:
     """Yield the globals and attributes that `code` refers to, except dunder names (Python's and label coverage's)."""
     yield from (name for name in code.co_names if not name.endswith("__"))
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _names_in(constant)
+            yield from _referenced_names(constant)
         elif isinstance(constant, str) and "globals" in code.co_names:
             yield constant
 
 
-def _equal(live: Any, saved: Any) -> bool:
+def _is_equal(live: Any, saved: Any) -> bool:
     try:
         return bool(live == saved)
     except Exception:  # items are compared only where one was replaced

@@ -9,7 +9,7 @@ from precede.checker.history import Past, Sent
 from .registry import claim
 
 
-def before(sent: Sent, length: int) -> Iterator[Sent]:
+def chain_predecessors(sent: Sent, length: int) -> Iterator[Sent]:
     """Yield the messages from which a causal chain of at most `length` messages, counting `sent`, leads to `sent`."""
     past, sender = sent.past, sent.message.sender
     yield from (m for m in past.sent if m.message.sender == sender)
@@ -17,22 +17,22 @@ def before(sent: Sent, length: int) -> Iterator[Sent]:
         for link in past.sent:
             if (link.id, sender) in past.delivered:
                 yield link
-                yield from before(link, length - 1)
+                yield from chain_predecessors(link, length - 1)
 
 
-def in_order(process: int, past: Past, length: int) -> bool:
+def respects_chains(process: int, past: Past, length: int) -> bool:
     """Return whether the deliveries at `process` respect all causal chains of at most `length` messages."""
     here = past.delivered_at(process)
     return all(
         m.id in here
         for sent in past.sent
         if sent.id in here
-        for m in before(sent, length)
+        for m in chain_predecessors(sent, length)
         if process in m.message.dests
     )
 
 
 @claim("C-KS-L8", "chains-two", statement="deliveries respect chains of one and of two messages")
-def chains_of_two(process: int, past: Past) -> bool:
+def respects_chains_of_two(process: int, past: Past) -> bool:
     """Lemma 8."""
-    return in_order(process, past, 2)
+    return respects_chains(process, past, 2)

@@ -15,21 +15,21 @@ from precede.models import Message, Packet
 from precede.models.gk import GKControl, GKState
 
 from .gk_events import (
-    SENT_of_RST,
+    RST_matrix,
     Vector,
-    before_the_last,
-    clocks,
-    counts,
-    difference,
+    as_counts,
+    count_sent_within,
+    event_clocks,
     known_events,
     known_pasts,
-    latest,
-    not_more,
+    known_pasts_before_last,
+    matrix_difference,
+    matrix_leq,
+    matrix_sum,
     semantic_past,
     send_event,
-    sent_within,
-    total,
-    within,
+    vector_leq,
+    vector_max,
 )
 from .registry import claim
 
@@ -41,9 +41,9 @@ from .registry import claim
 )
 def sends_are_in_MC(process: int, past: Past) -> bool:
     """Proposition 1, for the MCV of Definition 5: semantic order only needs to wait for the messages of MC(e)."""
-    if kind_of_last(past) != "send":
+    if last_event_kind(past) != "send":
         return True
-    events, MCV = known_events(process, past), clocks(process, past)[-1].MCV
+    events, MCV = known_events(process, past), event_clocks(process, past)[-1].MCV
     depends_on = semantic_past(process, past, len(past.events))
     return all(p <= MCV.get(q, 0) for q, p in depends_on if events[q, p].event.kind == "send")
 
@@ -51,9 +51,9 @@ def sends_are_in_MC(process: int, past: Past) -> bool:
 @claim("C-GK-L1", "gk", statement="MCV(e) <= ECV(e), and every event on which e depends is within MCV(e), for all e")
 def definition_5_meets_definition_3(process: int, past: Past) -> bool:
     """Lemma 1, read as a statement about all events (GK-6a)."""
-    ECV, MCV = clocks(process, past)[-1]
+    ECV, MCV = event_clocks(process, past)[-1]
     depends_on = semantic_past(process, past, len(past.events))
-    return within(MCV, ECV) and all(p <= MCV.get(q, 0) for q, p in depends_on)
+    return vector_leq(MCV, ECV) and all(p <= MCV.get(q, 0) for q, p in depends_on)
 
 
 @claim(
@@ -63,25 +63,25 @@ def definition_5_meets_definition_3(process: int, past: Past) -> bool:
 )
 def definition_5_meets_definition_3_at_sends(process: int, past: Past) -> bool:
     """Lemma 1, read as a statement about all events except deliveries (GK-6b)."""
-    return kind_of_last(past) == "delivery" or definition_5_meets_definition_3(process, past)
+    return last_event_kind(past) == "delivery" or definition_5_meets_definition_3(process, past)
 
 
 @claim("C-GK-D45", "gk", statement="Definitions 4 and 5 define the same MCV")
 def definitions_agree(process: int, past: Past) -> bool:
     """Section 3.1, which presents both definitions as equivalent (GK-17)."""
-    return clocks(process, past, definition=4)[-1] == clocks(process, past)[-1]
+    return event_clocks(process, past, definition=4)[-1] == event_clocks(process, past)[-1]
 
 
 @claim("C-GK-DS", "gk", statement="MCV is a maximum of ECVs of past events; MC holds the sends of its deliveries")
 def MC_is_a_prefix(process: int, past: Past) -> bool:
     """Section 3.1, between Definitions 4 and 5."""
-    events, MCV = known_events(process, past), clocks(process, past)[-1].MCV
+    events, MCV = known_events(process, past), event_clocks(process, past)[-1].MCV
     highest: Vector = {}
     for known in events.values():
-        if within(known.clocks.ECV, MCV):
-            highest = latest(highest, known.clocks.ECV)
+        if vector_leq(known.clocks.ECV, MCV):
+            highest = vector_max(highest, known.clocks.ECV)
     delivered = (e.event.sent for (q, p), e in events.items() if e.event.kind == "delivery" and p <= MCV.get(q, 0))
-    return highest == MCV and all(within(dict([send_event(sent)]), MCV) for sent in delivered if sent)
+    return highest == MCV and all(vector_leq(dict([send_event(sent)]), MCV) for sent in delivered if sent)
 
 
 @claim(
@@ -89,25 +89,27 @@ def MC_is_a_prefix(process: int, past: Past) -> bool:
     "gk",
     statement="a process can compute MCV from its previous event, the latest local dependency and the received copy",
 )
-def MCV_is_known(process: int, state: GKState, past: Past) -> bool:
+def model_computes_MCV(process: int, state: GKState, past: Past) -> bool:
     """Property 1: the MCV that the model computes is that of Definition 5 (GK-5, GK-11c)."""
-    MCV = clocks(process, past)[-1].MCV
+    MCV = event_clocks(process, past)[-1].MCV
     return tuple(MCV.get(j, 0) for j in range(1, len(state.MCV) + 1)) == state.MCV
 
 
 @claim("C-GK-PR2", "gk", statement="MCV and SENT_PREV do not decrease")
 def MCV_does_not_decrease(process: int, before: GKState, after: GKState, past: Past) -> bool:
     """Property 2, for the MCV of Definition 5 and for the MCV and PREV that the model stores."""
-    *_, old, new = clocks(process, past)
+    *_, old, new = event_clocks(process, past)
     kept = all(a <= b for a, b in zip(before.MCV, after.MCV, strict=True))
-    return within(old.MCV, new.MCV) and kept and not_more(counts(before.PREV), counts(after.PREV))
+    return vector_leq(old.MCV, new.MCV) and kept and matrix_leq(as_counts(before.PREV), as_counts(after.PREV))
 
 
 @claim("C-GK-L2", "gk", statement="SENT_PREV + SENT_CONC = SENT_ECV")
 def matrices_count_the_past(process: int, state: GKState, past: Past) -> bool:
     """Lemma 2."""
     known = known_pasts(process, past)
-    return total(state.PREV, state.CONC) == sent_within(known, clocks(process, past)[-1].ECV, len(state.DELIV))
+    return matrix_sum(state.PREV, state.CONC) == count_sent_within(
+        known, event_clocks(process, past)[-1].ECV, len(state.DELIV)
+    )
 
 
 @claim("C-GK-L2-msg", "gk", statement="on a copy, SENT_PREV + SENT_CONC = SENT_ECV before the send")
@@ -115,37 +117,39 @@ def copy_counts_the_past(packet: Packet, past: Past) -> bool:
     """Lemma 2, for the matrices on a packet."""
     SP, SC, *_ = packet.control
     known = known_pasts(packet.sender, past)
-    return total(SP, SC) == sent_within(known, clocks(packet.sender, past)[-1].ECV, len(SP))
+    return matrix_sum(SP, SC) == count_sent_within(known, event_clocks(packet.sender, past)[-1].ECV, len(SP))
 
 
 @claim("C-GK-L3", "gk", statement="SENT_PREV[j] counts exactly the messages that j sent up to event MCV[j]")
 def PREV_counts_MC(process: int, state: GKState, past: Past) -> bool:
     """Lemma 3."""
-    MCV = clocks(process, past)[-1].MCV
-    return counts(state.PREV) == sent_within(known_pasts(process, past), MCV, len(state.DELIV))
+    MCV = event_clocks(process, past)[-1].MCV
+    return as_counts(state.PREV) == count_sent_within(known_pasts(process, past), MCV, len(state.DELIV))
 
 
 @claim("C-GK-L3-msg", "gk", statement="SENT_PREV on a copy counts exactly the other messages sent up to MCV")
 def PREV_of_a_copy_counts_MC(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Lemma 3, for the matrices that a send attaches."""
-    known, MCV = before_the_last(process, past), clocks(process, past)[-1].MCV
-    expected = sent_within(known, MCV, len(before.DELIV))
-    return all(counts(control.SP) == expected for control in attached(model, before, event, past))
+    known, MCV = known_pasts_before_last(process, past), event_clocks(process, past)[-1].MCV
+    expected = count_sent_within(known, MCV, len(before.DELIV))
+    return all(as_counts(control.SP) == expected for control in attached_controls(model, before, event, past))
 
 
 @claim("C-GK-L4", "gk", statement="SENT_CONC[j] counts exactly the messages that j sent after MCV[j], up to ECV[j]")
 def CONC_counts_the_rest(process: int, state: GKState, past: Past) -> bool:
     """Lemma 4."""
-    known, (ECV, MCV), n = known_pasts(process, past), clocks(process, past)[-1], len(state.DELIV)
-    return counts(state.CONC) == difference(sent_within(known, ECV, n), sent_within(known, MCV, n))
+    known, (ECV, MCV), n = known_pasts(process, past), event_clocks(process, past)[-1], len(state.DELIV)
+    return as_counts(state.CONC) == matrix_difference(
+        count_sent_within(known, ECV, n), count_sent_within(known, MCV, n)
+    )
 
 
 @claim("C-GK-L4-msg", "gk", statement="SENT_CONC on a copy counts exactly the other messages sent after MCV (GK-15b)")
 def CONC_of_a_copy_counts_the_rest(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Lemma 4, for the matrices that a send attaches, not counting the new message."""
-    known, (ECV, MCV), n = before_the_last(process, past), clocks(process, past)[-1], len(before.DELIV)
-    expected = difference(sent_within(known, ECV, n), sent_within(known, MCV, n))
-    return all(counts(control.SC) == expected for control in attached(model, before, event, past))
+    known, (ECV, MCV), n = known_pasts_before_last(process, past), event_clocks(process, past)[-1], len(before.DELIV)
+    expected = matrix_difference(count_sent_within(known, ECV, n), count_sent_within(known, MCV, n))
+    return all(as_counts(control.SC) == expected for control in attached_controls(model, before, event, past))
 
 
 @claim(
@@ -155,25 +159,27 @@ def CONC_of_a_copy_counts_the_rest(model: Any, process: int, before: GKState, ev
 )
 def CONC_of_a_copy_counts_its_own(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Lemma 4, for the matrices that a send attaches, counting the new message."""
-    known, (ECV, MCV), n = known_pasts(process, past), clocks(process, past)[-1], len(before.DELIV)
-    expected = difference(sent_within(known, ECV, n), sent_within(known, MCV, n))
-    return all(counts(control.SC) == expected for control in attached(model, before, event, past))
+    known, (ECV, MCV), n = known_pasts(process, past), event_clocks(process, past)[-1], len(before.DELIV)
+    expected = matrix_difference(count_sent_within(known, ECV, n), count_sent_within(known, MCV, n))
+    return all(as_counts(control.SC) == expected for control in attached_controls(model, before, event, past))
 
 
 @claim("C-GK-RST", "gk", statement="SENT_PREV + SENT_CONC is the SENT of Raynal, Schiper and Toueg")
-def matrices_are_those_of_RST(process: int, state: GKState, past: Past) -> bool:
+def matrices_sum_to_RST_matrix(process: int, state: GKState, past: Past) -> bool:
     """Section 2."""
-    return total(state.PREV, state.CONC) == SENT_of_RST(process, past, len(state.DELIV))
+    return matrix_sum(state.PREV, state.CONC) == RST_matrix(process, past, len(state.DELIV))
 
 
 @claim("C-GK-RST-msg", "gk", statement="a copy of a send with MCV = ECV carries RST's matrix as SENT_PREV, no more")
-def copy_is_that_of_RST(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
+def copy_carries_RST_matrix(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Section 2, with MCV by Definition 5, or by reading GK-12b. RST is Raynal, Schiper and Toueg."""
-    ECV, MCV = clocks(process, past)[-1]
+    ECV, MCV = event_clocks(process, past)[-1]
     if MCV != ECV and model.precedence == "a":
         return True
-    SENT = total(before.PREV, before.CONC)
-    return all(counts(SP) == SENT == total(SP, SC) for SP, SC, *_ in attached(model, before, event, past))
+    SENT = matrix_sum(before.PREV, before.CONC)
+    return all(
+        as_counts(SP) == SENT == matrix_sum(SP, SC) for SP, SC, *_ in attached_controls(model, before, event, past)
+    )
 
 
 @claim(
@@ -186,25 +192,25 @@ def only_MC_is_enforced(model: Any, process: int, before: GKState, event: Any, p
     SP; a FIFO channel delivers the sender's own older messages to d first in any case."""
     if not isinstance(event, Message):
         return True
-    MCV, n = clocks(process, past)[-1].MCV, len(before.DELIV)
-    MC = sent_within(known_pasts(process, past), MCV, n)
-    copies = zip(sorted(event.dests), attached(model, before, event, past), strict=True)
+    MCV, n = event_clocks(process, past)[-1].MCV, len(before.DELIV)
+    MC = count_sent_within(known_pasts(process, past), MCV, n)
+    copies = zip(sorted(event.dests), attached_controls(model, before, event, past), strict=True)
     others = [k for k in range(n) if k + 1 != process]
-    return all(counts(control.SP)[k][d - 1] <= MC[k][d - 1] for d, control in copies for k in others)
+    return all(as_counts(control.SP)[k][d - 1] <= MC[k][d - 1] for d, control in copies for k in others)
 
 
 @claim("C-GK-SZ", "gk", statement="a copy carries 2n^2 counters")
-def size_of_a_copy(model: Any, packet: Packet) -> bool:
+def copy_has_two_matrices(model: Any, packet: Packet) -> bool:
     """Section 3.4."""
     return bool(model.control_units(packet) == 2 * len(packet.control.SP) ** 2)
 
 
-def kind_of_last(past: Past) -> str:
+def last_event_kind(past: Past) -> str:
     """Return "send", "delivery" or "internal" for the last local event; "" for the initial event."""
     return past.events[-1].kind if past.events else ""
 
 
-def attached(model: Any, before: GKState, event: Any, past: Past) -> list[GKControl]:
+def attached_controls(model: Any, before: GKState, event: Any, past: Past) -> list[GKControl]:
     """Return the control information on each copy that the last event of `past` sent; empty if it is no send."""
     if not isinstance(event, Message):
         return []

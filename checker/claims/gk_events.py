@@ -29,7 +29,7 @@ class Clocks(NamedTuple):
     MCV: Vector
 
 
-class Known(NamedTuple):
+class KnownEvent(NamedTuple):
     """An event of the causal past, with the events on which it depends."""
 
     event: LocalEvent
@@ -37,7 +37,7 @@ class Known(NamedTuple):
     depends_on: frozenset[Event]
 
 
-class WeakPairs(NamedTuple):
+class FalseCausality(NamedTuple):
     """The numbers of event pairs in which the second happens after the first without depending on it (`->w`)."""
 
     MC: int
@@ -51,7 +51,7 @@ def send_event(sent: Sent) -> Event:
     return sent.message.sender, len(sent.past.events) + 1
 
 
-def just_sent(sent: Sent) -> Past:
+def past_after_send(sent: Sent) -> Past:
     """Return the causal past of the sender just after the send."""
     return sent.past.after_send(sent.message, sent.depends_on, sent.earlier)
 
@@ -66,31 +66,31 @@ def semantic_past(process: int, past: Past, number: int) -> frozenset[Event]:
         before = semantic_past(process, past, event.depends_on) | {(process, event.depends_on)}
     if event.kind == "delivery" and event.sent:
         sender, sent = send_event(event.sent)
-        before |= semantic_past(sender, just_sent(event.sent), sent) | {(sender, sent)}
+        before |= semantic_past(sender, past_after_send(event.sent), sent) | {(sender, sent)}
     return before
 
 
 @lru_cache(maxsize=100_000)
-def clocks(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
+def event_clocks(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
     """Return the vectors of the initial event and of each later event of `process`; MCV by Definition 4 or 5."""
     found = [Clocks({}, {})]
     for number, event in enumerate(past.events, 1):
         ECV, MCV = {**found[-1].ECV, process: number}, found[-1].MCV
         if event.kind == "delivery" and event.sent:
-            at_send = clocks(event.sent.message.sender, just_sent(event.sent), definition)[-1]
-            ECV, MCV = latest(ECV, at_send.ECV), latest(MCV, at_send.MCV)
+            at_send = event_clocks(event.sent.message.sender, past_after_send(event.sent), definition)[-1]
+            ECV, MCV = vector_max(ECV, at_send.ECV), vector_max(MCV, at_send.MCV)
         elif any(p > MCV.get(q, 0) for q, p in semantic_past(process, past, number) if q == process or definition == 4):
             MCV = ECV
         found.append(Clocks(ECV, MCV))
     return tuple(found)
 
 
-def latest(left: Vector, right: Vector) -> dict[int, int]:
+def vector_max(left: Vector, right: Vector) -> dict[int, int]:
     """Return the componentwise maximum."""
     return {q: max(left.get(q, 0), right.get(q, 0)) for q in left.keys() | right.keys()}
 
 
-def within(left: Vector, right: Vector) -> bool:
+def vector_leq(left: Vector, right: Vector) -> bool:
     """Return whether `left` <= `right` in every component."""
     return all(number <= right.get(q, 0) for q, number in left.items())
 
@@ -99,32 +99,32 @@ def known_pasts(process: int, past: Past) -> dict[int, Past]:
     """Return, for each process, its own causal past at the last of its events that `past` contains."""
     known = {}
     for sent in sorted(past.sent, key=lambda sent: sent.message.number):
-        known[sent.message.sender] = just_sent(sent)
+        known[sent.message.sender] = past_after_send(sent)
     return {**known, process: past}
 
 
-def before_the_last(process: int, past: Past) -> dict[int, Past]:
+def known_pasts_before_last(process: int, past: Past) -> dict[int, Past]:
     """Like `known_pasts`, but without the last event of `process`, which must not be a delivery."""
     return {**known_pasts(process, past), process: past._replace(events=past.events[:-1])}
 
 
-def known_events(process: int, past: Past) -> dict[Event, Known]:
+def known_events(process: int, past: Past) -> dict[Event, KnownEvent]:
     """Return EC: the events in the causal past of the last event, including itself."""
     return {
-        (q, number): Known(event, clocks(q, of_q)[number], semantic_past(q, of_q, number))
+        (q, number): KnownEvent(event, event_clocks(q, of_q)[number], semantic_past(q, of_q, number))
         for q, of_q in known_pasts(process, past).items()
         for number, event in enumerate(of_q.events, 1)
     }
 
 
-def weak_pairs(process: int, past: Past) -> WeakPairs:
+def measure_false_causality(process: int, past: Past) -> FalseCausality:
     """Measure false causality (reading GK-20a) at the last event e of `past`: the pairs of `->w` in MC(e) x MC(e),
     which a message of e enforces, and in EC(e) x EC(e), which ordinary causal order enforces."""
-    events, (ECV, MCV) = known_events(process, past), clocks(process, past)[-1]
-    return WeakPairs(weak_pairs_within(MCV, events), weak_pairs_within(ECV, events))
+    events, (ECV, MCV) = known_events(process, past), event_clocks(process, past)[-1]
+    return FalseCausality(count_weak_pairs(MCV, events), count_weak_pairs(ECV, events))
 
 
-def weak_pairs_within(prefix: Vector, events: Mapping[Event, Known]) -> int:
+def count_weak_pairs(prefix: Vector, events: Mapping[Event, KnownEvent]) -> int:
     """Count the pairs of `->w` among the first prefix[q] events of every process q."""
     pairs = 0
     for (q, number), (_, clocks, depends_on) in events.items():
@@ -134,7 +134,7 @@ def weak_pairs_within(prefix: Vector, events: Mapping[Event, Known]) -> int:
     return pairs
 
 
-def sent_within(known: Mapping[int, Past], prefix: Vector, n: int) -> Counts:
+def count_sent_within(known: Mapping[int, Past], prefix: Vector, n: int) -> Counts:
     """Return the matrix of the messages that each of the `n` processes j has sent in its first prefix[j] events."""
     rows = []
     for j in range(1, n + 1):
@@ -145,7 +145,7 @@ def sent_within(known: Mapping[int, Past], prefix: Vector, n: int) -> Counts:
 
 
 @lru_cache(maxsize=100_000)
-def SENT_of_RST(process: int, past: Past, n: int) -> Counts:
+def RST_matrix(process: int, past: Past, n: int) -> Counts:
     """Return the matrix SENT that Raynal, Schiper and Toueg (RST) have after the same events (steps s2, d4, d5)."""
     SENT: Counts = ((0,) * n,) * n
     for event in past.events:
@@ -153,25 +153,27 @@ def SENT_of_RST(process: int, past: Past, n: int) -> Counts:
             SENT = incremented(SENT, process, event.sent.message.dests)
         elif event.sent:
             sender, _, dests = event.sent.message
-            SENT = maximum(SENT, incremented(SENT_of_RST(sender, event.sent.past, n), sender, dests))
+            SENT = maximum(SENT, incremented(RST_matrix(sender, event.sent.past, n), sender, dests))
     return SENT
 
 
-def counts(matrix: Matrix) -> Counts:
+def as_counts(matrix: Matrix) -> Counts:
     """Convert a model's matrix to counts; under reading GK-2c its cells hold message ids instead."""
     return tuple(tuple(map(size, row)) for row in matrix)
 
 
-def total(left: Matrix, right: Matrix) -> Counts:
+def matrix_sum(left: Matrix, right: Matrix) -> Counts:
     """Return the sum of two matrices, as counts."""
-    return tuple(tuple(map(sum, zip(*rows, strict=True))) for rows in zip(counts(left), counts(right), strict=True))
+    return tuple(
+        tuple(map(sum, zip(*rows, strict=True))) for rows in zip(as_counts(left), as_counts(right), strict=True)
+    )
 
 
-def difference(left: Counts, right: Counts) -> Counts:
+def matrix_difference(left: Counts, right: Counts) -> Counts:
     """Return `left` - `right`, cell by cell."""
     return tuple(tuple(a - b for a, b in zip(*rows, strict=True)) for rows in zip(left, right, strict=True))
 
 
-def not_more(left: Counts, right: Counts) -> bool:
+def matrix_leq(left: Counts, right: Counts) -> bool:
     """Return whether `left` <= `right` in every cell."""
     return all(a <= b for rows in zip(left, right, strict=True) for a, b in zip(*rows, strict=True))

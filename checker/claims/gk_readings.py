@@ -8,21 +8,21 @@ from __future__ import annotations
 from precede.checker.history import Past
 from precede.models.gk import GKState
 
-from .gk import definition_5_meets_definition_3, kind_of_last
+from .gk import definition_5_meets_definition_3, last_event_kind
 from .gk_events import (
     Counts,
     Vector,
-    before_the_last,
-    clocks,
-    counts,
-    difference,
+    as_counts,
+    count_sent_within,
+    event_clocks,
     known_events,
     known_pasts,
+    known_pasts_before_last,
+    matrix_difference,
+    matrix_sum,
     semantic_past,
     send_event,
-    sent_within,
-    total,
-    within,
+    vector_leq,
 )
 from .registry import claim
 
@@ -32,7 +32,7 @@ from .registry import claim
 )
 def definition_5_meets_definition_3_at_send_events(process: int, past: Past) -> bool:
     """Lemma 1 at sends only (GK-6c), which is all that Theorem 1 uses of it."""
-    return kind_of_last(past) != "send" or definition_5_meets_definition_3(process, past)
+    return last_event_kind(past) != "send" or definition_5_meets_definition_3(process, past)
 
 
 @claim(
@@ -40,7 +40,7 @@ def definition_5_meets_definition_3_at_send_events(process: int, past: Past) -> 
 )
 def dependencies_go_forward(process: int, past: Past) -> bool:
     """Definition 1, following its second half (GK-10a)."""
-    ECV = clocks(process, past)[-1].ECV
+    ECV = event_clocks(process, past)[-1].ECV
     number = len(past.events)
     return all(p <= ECV.get(q, 0) and (q, p) != (process, number) for q, p in semantic_past(process, past, number))
 
@@ -58,9 +58,9 @@ def dependencies_go_backward(process: int, past: Past) -> bool:
 @claim("C-GK-E1-transitive", "gk", statement="E1 gives the same answer if indirect dependencies count too")
 def latest_transitive_is_enough(process: int, past: Past) -> bool:
     """Step E1, at sends and internal events, if dependencies via other processes count too (GK-11b)."""
-    if kind_of_last(past) in ("", "delivery"):
+    if last_event_kind(past) in ("", "delivery"):
         return True
-    number, MCV = len(past.events), clocks(process, past)[-2].MCV.get(process, 0)
+    number, MCV = len(past.events), event_clocks(process, past)[-2].MCV.get(process, 0)
     latest = max((p for q, p in semantic_past(process, past, number) if q == process), default=0)
     return (latest > MCV) == (past.events[-1].depends_on > MCV)
 
@@ -73,32 +73,32 @@ def latest_transitive_is_enough(process: int, past: Past) -> bool:
 )
 def latest_is_enough_for_a_set(process: int, past: Past) -> bool:
     """Step E1 if only the latest of a set of direct dependencies is known (GK-11c): any earlier event may be in it."""
-    if kind_of_last(past) in ("", "delivery"):
+    if last_event_kind(past) in ("", "delivery"):
         return True
-    MCV = clocks(process, past)[-1].MCV
+    MCV = event_clocks(process, past)[-1].MCV
     possible = range(1, past.events[-1].depends_on + 1)
     depends_on = {(process, p) for p in possible}.union(*(semantic_past(process, past, p) for p in possible))
     return all(p <= MCV.get(q, 0) for q, p in depends_on)
 
 
-def counted_up_to(process: int, past: Past, prefix: Vector, n: int) -> Counts:
+def count_earlier_messages(process: int, past: Past, prefix: Vector, n: int) -> Counts:
     """Return the matrix of the messages sent within `prefix`, without the one that the last event sends."""
-    known = before_the_last if kind_of_last(past) == "send" else known_pasts
-    return sent_within(known(process, past), prefix, n)
+    known = known_pasts_before_last if last_event_kind(past) == "send" else known_pasts
+    return count_sent_within(known(process, past), prefix, n)
 
 
 @claim("C-GK-L2-before", "gk", statement="just before e, SENT_PREV + SENT_CONC = SENT_ECV of e, its message left out")
 def matrices_count_the_past_before(process: int, before: GKState, past: Past) -> bool:
     """Lemma 2, read as a statement about the state just before an event (GK-14c)."""
-    ECV = clocks(process, past)[-1].ECV
-    return total(before.PREV, before.CONC) == counted_up_to(process, past, ECV, len(before.DELIV))
+    ECV = event_clocks(process, past)[-1].ECV
+    return matrix_sum(before.PREV, before.CONC) == count_earlier_messages(process, past, ECV, len(before.DELIV))
 
 
 @claim("C-GK-L3-before", "gk", statement="just before e, SENT_PREV counts the messages up to MCV(e), its own left out")
 def PREV_counts_MC_before(process: int, before: GKState, past: Past) -> bool:
     """Lemma 3, read as a statement about the state just before an event (GK-14c)."""
-    MCV = clocks(process, past)[-1].MCV
-    return counts(before.PREV) == counted_up_to(process, past, MCV, len(before.DELIV))
+    MCV = event_clocks(process, past)[-1].MCV
+    return as_counts(before.PREV) == count_earlier_messages(process, past, MCV, len(before.DELIV))
 
 
 @claim(
@@ -108,9 +108,11 @@ def PREV_counts_MC_before(process: int, before: GKState, past: Past) -> bool:
 )
 def CONC_counts_the_rest_before(process: int, before: GKState, past: Past) -> bool:
     """Lemma 4, read as a statement about the state just before an event (GK-14c)."""
-    (ECV, MCV), n = clocks(process, past)[-1], len(before.DELIV)
-    rest = difference(counted_up_to(process, past, ECV, n), counted_up_to(process, past, MCV, n))
-    return counts(before.CONC) == rest
+    (ECV, MCV), n = event_clocks(process, past)[-1], len(before.DELIV)
+    rest = matrix_difference(
+        count_earlier_messages(process, past, ECV, n), count_earlier_messages(process, past, MCV, n)
+    )
+    return as_counts(before.CONC) == rest
 
 
 def smallest_MCV(process: int, past: Past) -> Vector:
@@ -128,16 +130,20 @@ def smallest_MCV(process: int, past: Past) -> Vector:
 )
 def smallest_MCV_is_enough(process: int, past: Past) -> bool:
     """Proposition 1 for the smallest MCV (GK-18c)."""
-    if kind_of_last(past) != "send":
+    if last_event_kind(past) != "send":
         return True
     smallest, depends_on = smallest_MCV(process, past), semantic_past(process, past, len(past.events))
-    return within(smallest, clocks(process, past)[-1].ECV) and all(p <= smallest.get(q, 0) for q, p in depends_on)
+    return vector_leq(smallest, event_clocks(process, past)[-1].ECV) and all(
+        p <= smallest.get(q, 0) for q, p in depends_on
+    )
 
 
 @claim("C-GK-D5-smallest", "gk", statement="at sends, the MCV of Definition 5 is the smallest that meets Definition 3")
 def definition_5_is_the_smallest(process: int, past: Past) -> bool:
     """Definition 5 (GK-18c)."""
-    return kind_of_last(past) != "send" or within(clocks(process, past)[-1].MCV, smallest_MCV(process, past))
+    return last_event_kind(past) != "send" or vector_leq(
+        event_clocks(process, past)[-1].MCV, smallest_MCV(process, past)
+    )
 
 
 @claim("C-GK-PR2-smallest", "gk", statement="from one send of a process to the next the smallest MCV does not decrease")
@@ -147,15 +153,15 @@ def smallest_MCV_does_not_decrease(process: int, past: Past) -> bool:
     if len(sends) < 2 or sends[-1] != len(past.events):
         return True
     earlier = past._replace(events=past.events[: sends[-2]])
-    return within(smallest_MCV(process, earlier), smallest_MCV(process, past))
+    return vector_leq(smallest_MCV(process, earlier), smallest_MCV(process, past))
 
 
 @claim("C-GK-DS-smallest", "gk", statement="the smallest MC of a send holds the sends of its deliveries")
 def smallest_MC_is_a_prefix(process: int, past: Past) -> bool:
     """The remark between Definitions 4 and 5, for the smallest MCV."""
-    if kind_of_last(past) != "send":
+    if last_event_kind(past) != "send":
         return True
     smallest = smallest_MCV(process, past)
     events = known_events(process, past).items()
     delivered = (e.event.sent for (q, p), e in events if e.event.kind == "delivery" and p <= smallest.get(q, 0))
-    return all(within(dict([send_event(sent)]), smallest) for sent in delivered if sent)
+    return all(vector_leq(dict([send_event(sent)]), smallest) for sent in delivered if sent)

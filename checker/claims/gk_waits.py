@@ -12,13 +12,13 @@ from precede.checker.history import MessageId, Past, Sent
 from precede.models import Message, Packet
 from precede.models.gk import GKState
 
-from .gk import attached, kind_of_last
-from .gk_events import SENT_of_RST, counts, not_more, weak_pairs
-from .ks_sets import sent_of
+from .gk import attached_controls, last_event_kind
+from .gk_events import RST_matrix, as_counts, matrix_leq, measure_false_causality
+from .ks_sets import find_sent
 from .registry import claim
 
 
-def asked_for(SP: tuple[tuple[int, ...], ...], d: int, past: Past) -> frozenset[MessageId]:
+def awaited_messages(SP: tuple[tuple[int, ...], ...], d: int, past: Past) -> frozenset[MessageId]:
     """Return the messages that the matrix `SP` makes `d` wait for: the first SP[k][d] from each k to d in `past`."""
     found: set[MessageId] = set()
     for k, row in enumerate(SP, 1):
@@ -27,16 +27,16 @@ def asked_for(SP: tuple[tuple[int, ...], ...], d: int, past: Past) -> frozenset[
     return frozenset(found)
 
 
-def in_vain(model: Any, before: GKState, event: Any, past: Past) -> dict[int, frozenset[MessageId]]:
+def false_waits(model: Any, before: GKState, event: Any, past: Past) -> dict[int, frozenset[MessageId]]:
     """Return, by destination, the messages that each copy of a send waits for although the send does not depend on
     them. Empty if the event is no send. `past` is the causal past after the event."""
     sent = past.events[-1].sent if past.events else None
     if not isinstance(event, Message) or sent is None:
         return {}
     needed = sent.must_precede()
-    controls = attached(model, before, event, past)
+    controls = attached_controls(model, before, event, past)
     dests = sorted(event.dests)
-    return {d: asked_for(counts(c.SP), d, sent.past) - needed for d, c in zip(dests, controls, strict=True)}
+    return {d: awaited_messages(as_counts(c.SP), d, sent.past) - needed for d, c in zip(dests, controls, strict=True)}
 
 
 def held_back_by_RST(process: int, sent: Sent, past: Past) -> frozenset[MessageId]:
@@ -49,47 +49,47 @@ def held_back_by_RST(process: int, sent: Sent, past: Past) -> frozenset[MessageI
     "gk",
     statement="the prefix MC of a send has no more falsely ordered pairs of events than its whole past EC",
 )
-def fewer_pairs(process: int, past: Past) -> bool:
+def MC_has_no_more_false_pairs(process: int, past: Past) -> bool:
     """Section 3.4 (GK-20a)."""
-    if kind_of_last(past) != "send":
+    if last_event_kind(past) != "send":
         return True
-    pairs = weak_pairs(process, past)
+    pairs = measure_false_causality(process, past)
     return pairs.MC <= pairs.EC
 
 
 @claim("C-GK-FC-pairs-0", "gk", statement="the prefix MC of a send has no falsely ordered pair of events")
-def no_pairs(process: int, past: Past) -> bool:
+def MC_has_no_false_pairs(process: int, past: Past) -> bool:
     """Section 3.4: "much false causality may still exist"."""
-    return kind_of_last(past) != "send" or weak_pairs(process, past).MC == 0
+    return last_event_kind(past) != "send" or measure_false_causality(process, past).MC == 0
 
 
 @claim("C-GK-FC-wait-0", "gk", statement="a copy must wait for no message on which its send does not depend")
 def no_false_wait(model: Any, before: GKState, event: Any, past: Past) -> bool:
     """Test for any false wait (GK-20b)."""
-    return not any(in_vain(model, before, event, past).values())
+    return not any(false_waits(model, before, event, past).values())
 
 
 @claim("C-GK-FC-wait-1", "gk", statement="a copy must wait for at most one message on which its send does not depend")
-def false_waits_of_one(model: Any, before: GKState, event: Any, past: Past) -> bool:
+def at_most_one_false_wait(model: Any, before: GKState, event: Any, past: Past) -> bool:
     """Bound the false waits of a copy by one (GK-20b)."""
-    return all(len(vain) <= 1 for vain in in_vain(model, before, event, past).values())
+    return all(len(waits) <= 1 for waits in false_waits(model, before, event, past).values())
 
 
 @claim("C-GK-FC-wait-2", "gk", statement="a copy must wait for at most two messages on which its send does not depend")
-def false_waits_of_two(model: Any, before: GKState, event: Any, past: Past) -> bool:
+def at_most_two_false_waits(model: Any, before: GKState, event: Any, past: Past) -> bool:
     """Bound the false waits of a copy by two (GK-20b)."""
-    return all(len(vain) <= 2 for vain in in_vain(model, before, event, past).values())
+    return all(len(waits) <= 2 for waits in false_waits(model, before, event, past).values())
 
 
 @claim("C-GK-FC-rst-msg", "gk", statement="a copy waits only for messages for which it would also wait in RST")
-def asks_no_more_than_RST(packet: Packet, past: Past) -> bool:
+def waits_no_more_than_RST(packet: Packet, past: Past) -> bool:
     """Compare with RST on the same schedule (GK-20c): a copy that waits in GK also waits in RST."""
-    SP = counts(packet.control.SP)
-    return not_more(SP, SENT_of_RST(packet.sender, past, len(SP)))
+    SP = as_counts(packet.control.SP)
+    return matrix_leq(SP, RST_matrix(packet.sender, past, len(SP)))
 
 
 @claim("C-GK-FC-rst", "gk", statement="no copy is delivered for which RST would still wait")
 def waits_as_long_as_RST(process: int, event: Any, past: Past) -> bool:
     """The converse: a counterexample is a run in which GK saves a wait."""
-    sent = sent_of(event, past)
+    sent = find_sent(event, past)
     return not isinstance(event, Packet) or sent is None or not held_back_by_RST(process, sent, past)

@@ -44,7 +44,7 @@ def later_messages_are_constrained(model: Any, process: int, before: Any, event:
         return tested & past.to(process) <= past.delivered_at(process)
     return all(
         (k, t) in model.tested(packet)
-        for step in steps_of(model.send(before, event))
+        for step in iter_steps(model.send(before, event))
         for packet in step.packets
         for k, t, D in before.CI
         if packet.to in D
@@ -54,7 +54,7 @@ def later_messages_are_constrained(model: Any, process: int, before: Any, event:
 @claim("C-J-I3", "jang", statement="CI keeps the latest known tuple of each sender, even when its D is empty")
 def latest_tuples_are_kept(state: Any, past: Past) -> bool:
     """Section 4.3, S3 and R9."""
-    return has_latest(state.CI, past)
+    return has_latest_tuples(state.CI, past)
 
 
 @claim(
@@ -64,7 +64,7 @@ def latest_tuples_are_kept(state: Any, past: Past) -> bool:
 )
 def latest_tuples_are_carried(packet: Packet, past: Past) -> bool:
     """Section 4.3, S3."""
-    return has_latest(packet.control.CI, past)
+    return has_latest_tuples(packet.control.CI, past)
 
 
 @claim("C-J-I4", "jang", statement="if every message is a unicast, R6 changes no fact of CI")
@@ -92,7 +92,7 @@ def four_steps_are_enough(model: Any, process: int, before: Any, event: Any, pas
     """Section 4.3: the facts that remain without S3, R8 and R9 are all required (type 1)."""
     alone = replace(model, strike_older="b", empty_tuples="c")
     own = event[:2] if isinstance(event, Message) else None
-    return not any(type_of(fact, process, past) for fact in facts_after(alone, before, event) if fact[0] != own)
+    return not any(redundancy_type(fact, process, past) for fact in facts_after(alone, before, event) if fact[0] != own)
 
 
 @claim(
@@ -102,7 +102,7 @@ def four_steps_are_enough(model: Any, process: int, before: Any, event: Any, pas
 )
 def no_just_delivered(model: Any, process: int, state: Any, past: Past) -> bool:
     """Facts of type 2, which R4 removes."""
-    return has_none(2, model.state_facts(state), process, past)
+    return has_no_fact_of_type(2, model.state_facts(state), process, past)
 
 
 @claim(
@@ -110,13 +110,13 @@ def no_just_delivered(model: Any, process: int, state: Any, past: Past) -> bool:
 )
 def no_already_delivered(model: Any, process: int, state: Any, past: Past) -> bool:
     """Facts of type 3, which R5 and R6 remove."""
-    return has_none(3, model.state_facts(state), process, past)
+    return has_no_fact_of_type(3, model.state_facts(state), process, past)
 
 
 @claim("C-J-R2-4", "jang", statement='CI has no "just replaced" fact: none that a later message of this process covers')
 def no_just_replaced(model: Any, process: int, state: Any, past: Past) -> bool:
     """Facts of type 4, which S2 removes."""
-    return has_none(4, model.state_facts(state), process, past)
+    return has_no_fact_of_type(4, model.state_facts(state), process, past)
 
 
 @claim(
@@ -126,13 +126,13 @@ def no_just_replaced(model: Any, process: int, state: Any, past: Past) -> bool:
 )
 def no_already_replaced(model: Any, process: int, state: Any, past: Past) -> bool:
     """Facts of type 5, which R5 and R6 remove."""
-    return has_none(5, model.state_facts(state), process, past)
+    return has_no_fact_of_type(5, model.state_facts(state), process, past)
 
 
 @claim("C-J-R3", "jang", statement="CI asserts nothing redundant")
 def nothing_redundant_is_stored(model: Any, process: int, state: Any, past: Past) -> bool:
     """Abstract and Section 4.3."""
-    return not any(type_of(fact, process, past) for fact in model.state_facts(state))
+    return not any(redundancy_type(fact, process, past) for fact in model.state_facts(state))
 
 
 @claim("C-J-R3-msg", "jang", statement="CI_m and DC_m together assert nothing redundant")
@@ -140,19 +140,19 @@ def nothing_redundant_is_sent(model: Any, packet: Packet, past: Past) -> bool:
     """Section 4.3: a fact that the message replaces at a destination is sent only to that destination."""
     others = packet.message.dests - {packet.to}
     facts = model.packet_facts(packet)
-    return not any(fact[1] in others or type_of(fact, packet.sender, past) for fact in facts)
+    return not any(fact[1] in others or redundancy_type(fact, packet.sender, past) for fact in facts)
 
 
 @claim("C-J-B1", "jang", statement="a component of CI has at most n - 1 tuples, empty ones included")
 def components_are_small(state: Any) -> bool:
     """Section 6.1, counting empty tuples too (reading J-11a). A component is the set of tuples of one sender."""
-    return largest_component(state.CI) <= len(state.DLV) - 1
+    return largest_component_size(state.CI) <= len(state.DLV) - 1
 
 
 @claim("C-J-B1-nonempty", "jang", statement="a component of CI has at most n - 1 tuples whose D is not empty")
 def nonempty_components_are_small(state: Any) -> bool:
     """Section 6.1, not counting empty tuples (reading J-11b)."""
-    return largest_component((k, t, D) for k, t, D in state.CI if D) <= len(state.DLV) - 1
+    return largest_component_size((k, t, D) for k, t, D in state.CI if D) <= len(state.DLV) - 1
 
 
 @claim("C-J-B1-msg", "jang", statement="a component of CI_m has at most n - 1 tuples")
@@ -160,11 +160,11 @@ def components_of_copies_are_small(model: Any, before: Any, event: Any) -> bool:
     """Section 6.1 (J-11a). It is checked at sends, since a copy alone does not reveal the number of processes."""
     if not isinstance(event, Message):
         return True
-    packets = (packet for step in steps_of(model.send(before, event)) for packet in step.packets)
-    return all(largest_component(packet.control.CI) <= len(before.DLV) - 1 for packet in packets)
+    packets = (packet for step in iter_steps(model.send(before, event)) for packet in step.packets)
+    return all(largest_component_size(packet.control.CI) <= len(before.DLV) - 1 for packet in packets)
 
 
-def type_of(fact: Fact, process: int, past: Past) -> int | None:
+def redundancy_type(fact: Fact, process: int, past: Past) -> int | None:
     """Classify `fact` at `process` (Section 3): 2 or 3 if delivered, 4 or 5 if replaced, None if required (type 1)."""
     message, d = fact
     if fact in past.delivered:
@@ -175,12 +175,12 @@ def type_of(fact: Fact, process: int, past: Past) -> int | None:
     return 4 if process in replacing else 5
 
 
-def has_none(type: int, facts: Iterable[Fact], process: int, past: Past) -> bool:
+def has_no_fact_of_type(type: int, facts: Iterable[Fact], process: int, past: Past) -> bool:
     """Return whether none of the facts has this `redundancy_type`."""
-    return all(type_of(fact, process, past) != type for fact in facts)
+    return all(redundancy_type(fact, process, past) != type for fact in facts)
 
 
-def has_latest(CI: Tuples, past: Past) -> bool:
+def has_latest_tuples(CI: Tuples, past: Past) -> bool:
     """Return whether `CI` has a tuple for the latest message of each sender in `past`."""
     latest: dict[int, int] = {}
     for s in past.sent:
@@ -194,7 +194,7 @@ def has_no_duplicates(CI: Tuples) -> bool:
     return len(named) == len(set(named))
 
 
-def largest_component(CI: Tuples) -> int:
+def largest_component_size(CI: Tuples) -> int:
     """Return the largest number of tuples that one sender has in `CI`."""
     return max(Counter(k for k, _, _ in CI).values(), default=0)
 
@@ -202,9 +202,9 @@ def largest_component(CI: Tuples) -> int:
 def facts_after(model: Any, before: Any, event: Message | Packet) -> frozenset[Fact]:
     """Return the facts in CI after `model` sends or receives in the state `before`, over all its alternatives."""
     steps = model.receive(before, event) if isinstance(event, Packet) else model.send(before, event)
-    return frozenset(fact for step in steps_of(steps) for fact in model.state_facts(step.state))
+    return frozenset(fact for step in iter_steps(steps) for fact in model.state_facts(step.state))
 
 
-def steps_of(steps: Any) -> Iterator[Step]:
+def iter_steps(steps: Any) -> Iterator[Step]:
     """Yield the alternative steps in a model's return value: None, one `Step`, or several."""
     yield from [steps] if isinstance(steps, Step) else steps or ()

@@ -11,14 +11,14 @@ from precede.checker.history import Past
 from precede.models import Packet
 from precede.models.jang import has_reached
 
-from .chains import in_order
+from .chains import respects_chains
 from .registry import claim
 
 
 @claim("C-J-T1-0", "jang", statement="a message is delivered after those that its sender has sent before it")
-def case_i(process: int, past: Past) -> bool:
+def respects_sender_order(process: int, past: Past) -> bool:
     """Theorem 1, case (i)."""
-    return in_order(process, past, 1)
+    return respects_chains(process, past, 1)
 
 
 @claim(
@@ -26,27 +26,27 @@ def case_i(process: int, past: Past) -> bool:
     "jang",
     statement="deliveries respect chains of two messages: m_1 and m_y, where m_x is m_1 or before it",
 )
-def base_step(process: int, past: Past) -> bool:
+def respects_chains_of_two(process: int, past: Past) -> bool:
     """Theorem 1, case (ii), base step."""
-    return in_order(process, past, 2)
+    return respects_chains(process, past, 2)
 
 
 @claim("C-J-T1-2", "jang", statement="deliveries respect chains of three messages")
-def one_message_inserted(process: int, past: Past) -> bool:
+def respects_chains_of_three(process: int, past: Past) -> bool:
     """Theorem 1, case (ii), induction step: a message m_z is inserted at any position of the chain."""
-    return in_order(process, past, 3)
+    return respects_chains(process, past, 3)
 
 
 @claim("C-J-T1-3", "jang", statement="deliveries respect chains of four messages")
-def two_messages_inserted(process: int, past: Past) -> bool:
+def respects_chains_of_four(process: int, past: Past) -> bool:
     """Theorem 1, case (ii), the induction step applied twice."""
-    return in_order(process, past, 4)
+    return respects_chains(process, past, 4)
 
 
 @claim("C-J-T1-4", "jang", statement="deliveries respect chains of five messages")
-def three_messages_inserted(process: int, past: Past) -> bool:
+def respects_chains_of_five(process: int, past: Past) -> bool:
     """Theorem 1, case (ii), the induction step applied three times."""
-    return in_order(process, past, 5)
+    return respects_chains(process, past, 5)
 
 
 @claim("C-J-T2-DC", "jang", statement="the DC of a copy to i names only causally earlier messages to i")
@@ -58,7 +58,7 @@ def constraints_are_predecessors(model: Any, packet: Packet, past: Past) -> bool
 
 
 @claim("C-J-T2-DLV", "jang", statement="where DLV_i[k] < t, message t of k is not delivered at i")
-def waited_for_is_undelivered(process: int, state: Any, past: Past) -> bool:
+def awaited_message_is_undelivered(process: int, state: Any, past: Past) -> bool:
     """Theorem 2: every message that m_x waits for is undelivered."""
     numbers = {s.id: s.shown.number for s in past.sent}
     here = past.delivered_at(process)

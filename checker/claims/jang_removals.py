@@ -14,7 +14,7 @@ from precede.models import Fact, Message, Packet
 from precede.models.deletion import in_place, marked
 from precede.models.jang import Jang, JangState, Tuples
 
-from .jang import steps_of, type_of
+from .jang import iter_steps, redundancy_type
 from .registry import claim
 
 
@@ -26,7 +26,7 @@ class Removal(NamedTuple):
     type: int | None
 
 
-def removals(model: Jang, process: int, before: JangState, event: Any, past: Past) -> Iterator[Removal]:
+def find_removals(model: Jang, process: int, before: JangState, event: Any, past: Past) -> Iterator[Removal]:
     """Yield the facts that each step of an event removes, in each alternative. `past` is the past after the event."""
     found: Iterator[tuple[str, frozenset[Fact]]] = iter(())
     if isinstance(event, Message):
@@ -34,12 +34,12 @@ def removals(model: Jang, process: int, before: JangState, event: Any, past: Pas
     elif isinstance(event, Packet):
         found = removed_by_receive(model, before, event)
     for step, facts in found:
-        yield from (Removal(step, fact, type_of(fact, process, past)) for fact in sorted(facts))
+        yield from (Removal(step, fact, redundancy_type(fact, process, past)) for fact in sorted(facts))
 
 
 def removed_by_send(model: Jang, before: JangState, message: Message) -> Iterator[tuple[str, frozenset[Fact]]]:
     """Yield the facts that S2 removes. S3 deletes only tuples without facts."""
-    for step in steps_of(model.send(before, message)):
+    for step in iter_steps(model.send(before, message)):
         after: Any = step.state
         yield "S2", model.state_facts(before) - model.state_facts(after)
 
@@ -50,25 +50,25 @@ def removed_by_receive(model: Jang, before: JangState, packet: Packet) -> Iterat
     k, t, Dests = packet.message
     own = frozenset({(k, t, Dests if model.inserted == "c" else Dests - {i})})
     CI_m: Tuples = frozenset(m for m in packet.control.CI if model.own_tuple == "c" or m[:2] != (k, t)) | own
-    yield "R4", facts(frozenset({(k, t, Dests)})) - facts(own)
+    yield "R4", facts_of_tuples(frozenset({(k, t, Dests)})) - facts_of_tuples(own)
     without_R8, without_R6 = replace(model, strike_older="b"), replace(model, strike_older="b", comparison="b")
     delete = in_place if model.deletion == "a" else marked
     for deleted in delete(model.redundant(CI, CI_m)):
-        after_R5 = facts(without_R6.united(CI, CI_m, deleted))
-        after_R6 = facts(without_R8.united(CI, CI_m, deleted))
-        yield "R5", facts(CI | CI_m) - after_R5
+        after_R5 = facts_of_tuples(without_R6.united(CI, CI_m, deleted))
+        after_R6 = facts_of_tuples(without_R8.united(CI, CI_m, deleted))
+        yield "R5", facts_of_tuples(CI | CI_m) - after_R5
         yield "R6", after_R5 - after_R6
-        yield "R8", after_R6 - facts(model.united(CI, CI_m, deleted))
+        yield "R8", after_R6 - facts_of_tuples(model.united(CI, CI_m, deleted))
 
 
-def facts(CI: Tuples) -> frozenset[Fact]:
+def facts_of_tuples(CI: Tuples) -> frozenset[Fact]:
     """Return the facts (message, destination) that the tuples state."""
     return frozenset(((k, t), d) for k, t, D in CI for d in D)
 
 
 def removes_only(step: str, types: set[int], *event: Any) -> bool:
     """Return whether every fact that `step` removes has one of these redundancy types."""
-    return all(removal.type in types for removal in removals(*event) if removal.step == step)
+    return all(removal.type in types for removal in find_removals(*event) if removal.step == step)
 
 
 @claim("C-J-R2-S2", "jang", statement="S2 removes only what is just replaced (type 4)")

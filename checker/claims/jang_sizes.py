@@ -12,11 +12,11 @@ from precede.models import Packet
 
 from .registry import claim
 
-PRS_DEPENDENT = 6
+PRS_DEPENDENT_BYTES = 6
 """The bytes of a dependent of Prakash, Raynal and Singhal: a process id and a count."""
 
 
-class Counted(NamedTuple):
+class DependentCounts(NamedTuple):
     """The number of dependents on a copy, under each reading of J-20."""
 
     tuples: int
@@ -27,7 +27,7 @@ class Counted(NamedTuple):
     """J-20c: the tuples of CI_m whose D is not empty."""
 
 
-class Bytes(NamedTuple):
+class ByteSizes(NamedTuple):
     """The bytes of CI_m and DC_m, for three ways to encode the sender of a tuple."""
 
     free: int
@@ -38,29 +38,29 @@ class Bytes(NamedTuple):
     """The sender is stored once for all its tuples."""
 
 
-def dependents(packet: Packet) -> Counted:
+def count_dependents(packet: Packet) -> DependentCounts:
     """Count the dependents on a copy in all three ways."""
     CI, DC = packet.control
-    return Counted(len(CI), len(CI) + len(DC), sum(bool(D) for _, _, D in CI))
+    return DependentCounts(len(CI), len(CI) + len(DC), sum(bool(D) for _, _, D in CI))
 
 
-def core(packet: Packet) -> Bytes:
+def core_bytes(packet: Packet) -> ByteSizes:
     """Return the size of CI_m and DC_m in each encoding."""
     CI, DC = packet.control
     free = sum(4 + 2 * len(D) for _, _, D in CI) + 6 * len(DC)
-    return Bytes(free, free + 2 * len(CI), free + 2 * len({k for k, _, _ in CI}))
+    return ByteSizes(free, free + 2 * len(CI), free + 2 * len({k for k, _, _ in CI}))
 
 
 @claim("C-J-20-core", "jang", statement="control_bytes counts CI_m and DC_m, with no bytes for the sender of a tuple")
 def bytes_are_core(model: Any, packet: Packet) -> bool:
     """Check the convention for bytes that `precede sizes jang` uses."""
-    return bool(model.control_bytes(packet) == core(packet).free)
+    return bool(model.control_bytes(packet) == core_bytes(packet).free)
 
 
 @claim("C-J-20-units", "jang", statement="control_units counts the tuples of CI, empty ones included (J-20a)")
 def units_are_tuples(model: Any, packet: Packet) -> bool:
     """Check the convention for units that `precede sizes jang` uses."""
-    return bool(model.control_units(packet) == dependents(packet).tuples)
+    return bool(model.control_units(packet) == count_dependents(packet).tuples)
 
 
 @claim(
@@ -70,7 +70,7 @@ def units_are_tuples(model: Any, packet: Packet) -> bool:
 )
 def dependents_are_largest_free(packet: Packet) -> bool:
     """Section 6.2: dependents are smallest in RST, larger in PRS, largest here. Checked per copy, not on the mean."""
-    return core(packet).free >= PRS_DEPENDENT * dependents(packet).tuples
+    return core_bytes(packet).free >= PRS_DEPENDENT_BYTES * count_dependents(packet).tuples
 
 
 @claim(
@@ -80,7 +80,7 @@ def dependents_are_largest_free(packet: Packet) -> bool:
 )
 def dependents_are_largest_per_tuple(packet: Packet) -> bool:
     """Section 6.2, with the sender stored in every tuple."""
-    return core(packet).per_tuple >= PRS_DEPENDENT * dependents(packet).tuples
+    return core_bytes(packet).per_tuple >= PRS_DEPENDENT_BYTES * count_dependents(packet).tuples
 
 
 @claim(
@@ -90,7 +90,7 @@ def dependents_are_largest_per_tuple(packet: Packet) -> bool:
 )
 def dependents_are_largest_per_sender(packet: Packet) -> bool:
     """Section 6.2, with each sender stored once."""
-    return core(packet).per_sender >= PRS_DEPENDENT * dependents(packet).tuples
+    return core_bytes(packet).per_sender >= PRS_DEPENDENT_BYTES * count_dependents(packet).tuples
 
 
 @claim(
@@ -101,4 +101,4 @@ def dependents_are_largest_per_sender(packet: Packet) -> bool:
 def dependents_are_largest_nonempty(packet: Packet) -> bool:
     """Section 6.2, counting only non-empty tuples (J-20c)."""
     CI_bytes = sum(4 + 2 * len(D) for _, _, D in packet.control.CI if D)
-    return CI_bytes >= PRS_DEPENDENT * dependents(packet).nonempty
+    return CI_bytes >= PRS_DEPENDENT_BYTES * count_dependents(packet).nonempty

@@ -12,23 +12,23 @@ from typing import Any
 from precede.checker.history import Past
 from precede.models import Fact, Packet
 
-from .ks_sets import carried, stored
+from .ks_sets import carried_facts, stored_facts
 from .registry import claim
 
 Facts = frozenset[Fact]
 
 
-def known(past: Past) -> Facts:
+def known_facts(past: Past) -> Facts:
     """Return the fact (M, d) for every message M in `past` and each of its destinations d."""
     return frozenset((s.id, d) for s in past.sent for d in s.message.dests)
 
 
-def delivered(past: Past) -> Facts:
+def delivered_facts(past: Past) -> Facts:
     """Return the facts whose messages are delivered at or before the last event (condition 1)."""
-    return known(past) & past.delivered
+    return known_facts(past) & past.delivered
 
 
-def covered(past: Past) -> Facts:
+def covered_facts(past: Past) -> Facts:
     """Return the facts for which a later send to the same destination lies in the past (condition 2)."""
     return frozenset(
         (s.id, d)
@@ -38,31 +38,31 @@ def covered(past: Past) -> Facts:
     )
 
 
-def necessary(past: Past) -> Facts:
+def forbidden_facts(past: Past) -> Facts:
     """Return the facts that the necessary conditions forbid propagating from here."""
-    return delivered(past) | covered(past)
+    return delivered_facts(past) | covered_facts(past)
 
 
-def sufficient(past: Past) -> Facts:
+def demanded_facts(past: Past) -> Facts:
     """Return the facts that the sufficient conditions demand propagating from here, with condition 1 negated."""
-    return known(past) - delivered(past) - covered(past)
+    return known_facts(past) - delivered_facts(past) - covered_facts(past)
 
 
-def sufficient_as_printed(past: Past) -> Facts:
+def demanded_facts_as_printed(past: Past) -> Facts:
     """Return the facts that the sufficient conditions demand propagating from here, with condition 1 as printed."""
-    return delivered(past) - covered(past)
+    return delivered_facts(past) - covered_facts(past)
 
 
-def on_copy(facts: Facts, packet: Packet) -> Facts:
+def restrict_to_copy(facts: Facts, packet: Packet) -> Facts:
     """Restrict `facts` to one copy of a send: a fact about one of the destinations goes only to that destination."""
     others = packet.message.dests - {packet.to}
     return frozenset(fact for fact in facts if fact[1] not in others)
 
 
-def keeps_order(packet: Packet, past: Past, sufficient: Callable[[Past], Facts]) -> bool:
+def enforces_causal_order(packet: Packet, past: Past, demanded: Callable[[Past], Facts]) -> bool:
     """Return whether the Delivery Condition, on the facts that `demanded` puts on a copy, delivers all earlier messages
     to its destination first. By induction (Theorem 1) an awaited message follows all its own predecessors."""
-    first = {(m, d) for m, d in sufficient(past) if d == packet.to}
+    first = {(m, d) for m, d in demanded(past) if d == packet.to}
     waited_for = {s for s in past.sent if (s.id, packet.to) in first | past.delivered}
     ordered = {s.id for s in waited_for}.union(*(s.past.to(packet.to) for s in waited_for))
     return past.to(packet.to) <= ordered
@@ -71,7 +71,7 @@ def keeps_order(packet: Packet, past: Past, sufficient: Callable[[Past], Facts])
 @claim("C-KS-SUF", "ks", statement="LOG has every fact that is neither known to be delivered nor covered")
 def needed_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
     """Section 3.3, for the log that a process keeps."""
-    return sufficient(past) <= stored(model, state)
+    return demanded_facts(past) <= stored_facts(model, state)
 
 
 @claim(
@@ -82,7 +82,7 @@ def needed_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
 )
 def needed_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
     """Section 3.3, for the facts that a copy carries."""
-    return on_copy(sufficient(past), packet) <= carried(model, packet)
+    return restrict_to_copy(demanded_facts(past), packet) <= carried_facts(model, packet)
 
 
 @claim(
@@ -90,21 +90,21 @@ def needed_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
     "ks",
     statement="the facts that the sufficient conditions demand make a copy wait for all its causal predecessors",
 )
-def needed_facts_order(packet: Packet, past: Past) -> bool:
+def needed_facts_enforce_order(packet: Packet, past: Past) -> bool:
     """Theorem 1, for one copy."""
-    return keeps_order(packet, past, sufficient)
+    return enforces_causal_order(packet, past, demanded_facts)
 
 
 @claim("C-KS-SUF-complement", "ks", statement="a fact meets the sufficient conditions, or a necessary one, not both")
 def conditions_are_complements(past: Past) -> bool:
     """Section 3.3: "up to and only up to"."""
-    return sufficient(past) == known(past) - necessary(past)
+    return demanded_facts(past) == known_facts(past) - forbidden_facts(past)
 
 
 @claim("C-KS-SUF-printed", "ks", statement="LOG has every fact that is known to be delivered and is not covered")
 def delivered_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
     """Section 3.3 as printed."""
-    return sufficient_as_printed(past) <= stored(model, state)
+    return demanded_facts_as_printed(past) <= stored_facts(model, state)
 
 
 @claim(
@@ -115,7 +115,7 @@ def delivered_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
 )
 def delivered_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
     """Section 3.3 as printed."""
-    return on_copy(sufficient_as_printed(past), packet) <= carried(model, packet)
+    return restrict_to_copy(demanded_facts_as_printed(past), packet) <= carried_facts(model, packet)
 
 
 @claim(
@@ -123,9 +123,9 @@ def delivered_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
     "ks",
     statement="the facts that the sufficient conditions demand make a copy wait for all its causal predecessors",
 )
-def delivered_facts_order(packet: Packet, past: Past) -> bool:
+def delivered_facts_enforce_order(packet: Packet, past: Past) -> bool:
     """Theorem 1, for condition 1 as printed."""
-    return keeps_order(packet, past, sufficient_as_printed)
+    return enforces_causal_order(packet, past, demanded_facts_as_printed)
 
 
 @claim(
@@ -135,4 +135,4 @@ def delivered_facts_order(packet: Packet, past: Past) -> bool:
 )
 def printed_conditions_are_complements(past: Past) -> bool:
     """Section 3.3 as printed."""
-    return sufficient_as_printed(past) == known(past) - necessary(past)
+    return demanded_facts_as_printed(past) == known_facts(past) - forbidden_facts(past)

@@ -12,7 +12,7 @@ from typing import Any
 from precede.checker.history import MessageId, Past
 from precede.models import Fact, Message, Packet
 
-from .ks_sets import Entries, facts, known_numbers, required_on
+from .ks_sets import Entries, facts_of_entries, newest_known_clocks, required_on_packet
 from .registry import claim
 
 
@@ -21,10 +21,10 @@ def headers(entries: Entries) -> set[MessageId]:
     return {st for st, _ in entries if st[1]}
 
 
-def has_only_needed(entries: Entries, required: frozenset[Fact], past: Past) -> bool:
+def has_only_needed_entries(entries: Entries, required: frozenset[Fact], past: Past) -> bool:
     """Return whether there are entries exactly for the messages with a required fact and for each sender's newest known
     message. A sender without a known message has its initial entry."""
-    newest = known_numbers(past)
+    newest = newest_known_clocks(past)
     initial = {s for (s, t), _ in entries if not t}
     return headers(entries) == {m for m, _ in required} | set(newest.items()) and not initial & newest.keys()
 
@@ -34,13 +34,13 @@ def has_only_needed(entries: Entries, required: frozenset[Fact], past: Past) -> 
 )
 def entries_are_needed(state: Any, past: Past) -> bool:
     """Theorem 7, for the entries of LOG (KS-17b)."""
-    return has_only_needed(state.LOG, past.required(), past)
+    return has_only_needed_entries(state.LOG, past.required(), past)
 
 
 @claim("C-KS-T7-entries-msg", "ks", statement="so has O_M")
 def entries_of_a_copy_are_needed(packet: Packet, past: Past) -> bool:
     """Theorem 7, for the entries of O_M (KS-17b)."""
-    return has_only_needed(packet.control, required_on(packet, past), past)
+    return has_only_needed_entries(packet.control, required_on_packet(packet, past), past)
 
 
 @claim("C-KS-T7-headers", "ks", statement="LOG has an entry of a message only where one of its facts is required")
@@ -52,10 +52,10 @@ def headers_are_needed(state: Any, past: Past) -> bool:
 @claim("C-KS-T7-headers-msg", "ks", statement="so has O_M")
 def headers_of_a_copy_are_needed(packet: Packet, past: Past) -> bool:
     """Like `headers_are_needed`, for O_M."""
-    return headers(packet.control) == {m for m, _ in required_on(packet, past)}
+    return headers(packet.control) == {m for m, _ in required_on_packet(packet, past)}
 
 
-def named_twice(before: Any, event: Message) -> Iterator[tuple[MessageId, int]]:
+def duplicate_destinations(before: Any, event: Message) -> Iterator[tuple[MessageId, int]]:
     """Yield (message, d) where the entry of an earlier message of the sender names a destination d of the new one."""
     j = event.sender
     yield from ((st, d) for st, D in before.LOG if st[0] == j for d in D & event.dests)
@@ -66,12 +66,12 @@ def named_twice(before: Any, event: Message) -> Iterator[tuple[MessageId, int]]:
     "ks",
     statement="if a send leaves two entries of the sender that name d, d is removed from the older",
 )
-def the_older_loses(before: Any, event: Any, after: Any) -> bool:
+def removed_from_older_entry(before: Any, event: Any, after: Any) -> bool:
     """SND(3) and SND(4), as Section 4.3 states them (KS-12b)."""
     if not isinstance(event, Message):
         return True
-    left = facts(after.LOG)
-    return all((event[:2], d) in left and (st, d) not in left for st, d in named_twice(before, event))
+    left = facts_of_entries(after.LOG)
+    return all((event[:2], d) in left and (st, d) not in left for st, d in duplicate_destinations(before, event))
 
 
 @claim(
@@ -79,19 +79,19 @@ def the_older_loses(before: Any, event: Any, after: Any) -> bool:
     "ks",
     statement="if a send leaves two entries of the sender that name d, d is removed from the newer",
 )
-def the_newer_loses(before: Any, event: Any, after: Any) -> bool:
+def removed_from_newer_entry(before: Any, event: Any, after: Any) -> bool:
     """SND(3) as the proof of Lemma 1 cites it (KS-12a)."""
     if not isinstance(event, Message):
         return True
-    left = facts(after.LOG)
-    return all((event[:2], d) not in left for st, d in named_twice(before, event))
+    left = facts_of_entries(after.LOG)
+    return all((event[:2], d) not in left for st, d in duplicate_destinations(before, event))
 
 
 @claim("C-KS-SND3-newer-T3", "ks", statement="LOG would keep all required facts if d were removed from the newer entry")
-def the_newer_may_lose(before: Any, event: Any, after: Any, past: Past) -> bool:
+def removal_from_newer_entry_is_safe(before: Any, event: Any, after: Any, past: Past) -> bool:
     """Check whether Theorem 3 would survive one step under reading KS-12a."""
     if not isinstance(event, Message):
         return True
-    twice = set(named_twice(before, event))
-    left = (facts(after.LOG) | twice) - {(event[:2], d) for _, d in twice}
+    twice = set(duplicate_destinations(before, event))
+    left = (facts_of_entries(after.LOG) | twice) - {(event[:2], d) for _, d in twice}
     return past.required() <= left

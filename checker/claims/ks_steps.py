@@ -15,20 +15,20 @@ from precede.checker.history import MessageId, Past
 from precede.models import Message, Packet
 from precede.models.deletion import in_place, marked
 
-from .ks_sets import known_before, repeated, ts
+from .ks_sets import has_repeated_destination, known_before_event, newest_clocks
 from .registry import claim
 
 Log = dict[MessageId, frozenset[int]]
 
 
-class Received(NamedTuple):
+class ReceiveSnapshot(NamedTuple):
     """LOG and O_M at some point inside RCV."""
 
     LOG: Log
     O_M: Log
 
 
-def logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]]:
+def intermediate_logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]]:
     """Yield, per outcome, LOG before the event and after each step that changes it: SND(3) to (5), or RCV(4), (5)."""
     LOG: Log = dict(before.LOG)
     if isinstance(event, Message):
@@ -46,24 +46,24 @@ def after_RCV3(before: Any, packet: Packet) -> Log:
     return {mt: D - {before.j} for mt, D in {**dict(packet.control), (k, tk): Dests}.items()}
 
 
-def after_RCV4(model: Any, before: Any, packet: Packet) -> Iterator[tuple[Received, Received]]:
+def after_RCV4(model: Any, before: Any, packet: Packet) -> Iterator[tuple[ReceiveSnapshot, ReceiveSnapshot]]:
     """Yield, for each outcome, LOG and O_M after loop 1 of RCV(4), and after loop 2."""
     LOG, O_M = dict(before.LOG), after_RCV3(before, packet)
     delete = marked if model.deletion == "a" else in_place
     for deleted in delete(model.redundant(LOG, O_M)):
-        one = Received(*({st: D for st, D in entries.items() if st not in deleted} for entries in (LOG, O_M)))
+        one = ReceiveSnapshot(*({st: D for st, D in entries.items() if st not in deleted} for entries in (LOG, O_M)))
         rest = {mt: D for mt, D in one.O_M.items() if mt not in one.LOG}
         merged = replace(model, null_entries="c").merged(before.j, LOG, O_M, deleted)
-        yield one, Received(merged, rest)
+        yield one, ReceiveSnapshot(merged, rest)
 
 
-def has_newest_empty(entries: Log) -> bool:
+def only_newest_is_empty(entries: Log) -> bool:
     """Return whether every empty entry is the newest of its sender (Lemma 7)."""
-    newest = ts(entries.items())
+    newest = newest_clocks(entries.items())
     return all(D or t == newest[s] for (s, t), D in entries.items())
 
 
-def sets_of_O_M(model: Any, before: Any, event: Any) -> Iterator[tuple[Log, Log]]:
+def intermediate_O_M(model: Any, before: Any, event: Any) -> Iterator[tuple[Log, Log]]:
     """Yield, for each outcome, O_M after RCV(3) and its remainder after RCV(4)."""
     if isinstance(event, Packet):
         for _, merged in after_RCV4(model, before, event):
@@ -73,27 +73,29 @@ def sets_of_O_M(model: Any, before: Any, event: Any) -> Iterator[tuple[Log, Log]
 @claim("C-KS-L1-between", "ks", statement="Lemma 1 holds for LOG after every numbered step")
 def destinations_are_in_one_entry_between(model: Any, before: Any, event: Any) -> bool:
     """Lemma 1 (KS-21b)."""
-    return not any(repeated(LOG.items()) for run in logs(model, before, event) for LOG in run)
+    return not any(
+        has_repeated_destination(LOG.items()) for run in intermediate_logs(model, before, event) for LOG in run
+    )
 
 
 @claim("C-KS-L2-between", "ks", statement="Lemma 2 holds for LOG from one numbered step to the next")
 def ts_never_decreases_between(model: Any, before: Any, event: Any) -> bool:
     """Lemma 2 (KS-21b)."""
     return all(
-        ts(later.items()).get(s, -1) >= t
-        for run in logs(model, before, event)
+        newest_clocks(later.items()).get(s, -1) >= t
+        for run in intermediate_logs(model, before, event)
         for earlier, later in pairwise(run)
-        for s, t in ts(earlier.items()).items()
+        for s, t in newest_clocks(earlier.items()).items()
     )
 
 
 @claim("C-KS-L4-between", "ks", statement="Lemma 4 holds for LOG from one numbered step to the next")
 def entries_only_shrink_between(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Lemma 4 (KS-21b)."""
-    known = known_before(process, event, past)
+    known = known_before_event(process, event, past)
     return all(
         earlier[st] >= D if st in earlier else st not in known
-        for run in logs(model, before, event)
+        for run in intermediate_logs(model, before, event)
         for earlier, later in pairwise(run)
         for st, D in later.items()
     )
@@ -102,28 +104,28 @@ def entries_only_shrink_between(model: Any, process: int, before: Any, event: An
 @claim("C-KS-L7-between", "ks", statement="Lemma 7 holds for LOG after every numbered step")
 def empty_entries_are_the_newest_between(model: Any, before: Any, event: Any) -> bool:
     """Lemma 7 (KS-21b)."""
-    return all(has_newest_empty(LOG) for run in logs(model, before, event) for LOG in run)
+    return all(only_newest_is_empty(LOG) for run in intermediate_logs(model, before, event) for LOG in run)
 
 
 @claim("C-KS-L1-RCV3", "ks", statement="Lemma 1 holds for O_M after RCV(3)")
 def destinations_are_in_one_entry_after_RCV3(model: Any, before: Any, event: Any) -> bool:
     """Lemma 1 (KS-21c)."""
-    return not any(repeated(O_M.items()) for O_M, _ in sets_of_O_M(model, before, event))
+    return not any(has_repeated_destination(O_M.items()) for O_M, _ in intermediate_O_M(model, before, event))
 
 
 @claim("C-KS-L1-RCV4", "ks", statement="Lemma 1 holds for the rest of O_M after RCV(4)")
 def destinations_are_in_one_entry_after_RCV4(model: Any, before: Any, event: Any) -> bool:
     """Lemma 1 (KS-21c)."""
-    return not any(repeated(O_M.items()) for _, O_M in sets_of_O_M(model, before, event))
+    return not any(has_repeated_destination(O_M.items()) for _, O_M in intermediate_O_M(model, before, event))
 
 
 @claim("C-KS-L7-RCV3", "ks", statement="Lemma 7 holds for O_M after RCV(3)")
 def empty_entries_are_the_newest_after_RCV3(model: Any, before: Any, event: Any) -> bool:
     """Lemma 7 (KS-21c)."""
-    return all(has_newest_empty(O_M) for O_M, _ in sets_of_O_M(model, before, event))
+    return all(only_newest_is_empty(O_M) for O_M, _ in intermediate_O_M(model, before, event))
 
 
 @claim("C-KS-L7-RCV4", "ks", statement="Lemma 7 holds for the rest of O_M after RCV(4)")
 def empty_entries_are_the_newest_after_RCV4(model: Any, before: Any, event: Any) -> bool:
     """Lemma 7 (KS-21c)."""
-    return all(has_newest_empty(O_M) for _, O_M in sets_of_O_M(model, before, event))
+    return all(only_newest_is_empty(O_M) for _, O_M in intermediate_O_M(model, before, event))

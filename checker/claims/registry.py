@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-Judge = Callable[..., bool]
+Predicate = Callable[..., bool]
 
 
 @dataclass(frozen=True)
@@ -19,18 +19,18 @@ class Claim:
     id: str
     models: tuple[str, ...]
     statement: str
-    judge: Judge
+    judge: Predicate
 
 
 CLAIMS: dict[str, Claim] = {}
 
 
-def claim(id: str, *models: str, statement: str) -> Callable[[Judge], Judge]:
+def claim(id: str, *models: str, statement: str) -> Callable[[Predicate], Predicate]:
     """Register the decorated function as the claim `id` about `models` (names in the catalog)."""
 
-    def register(judge: Judge) -> Judge:
+    def register(predicate: Predicate) -> Predicate:
         assert id not in CLAIMS, id
-        CLAIMS[id] = Claim(id, models, statement, judge)
-        return judge
+        CLAIMS[id] = Claim(id, models, statement, predicate)
+        return predicate
 
     return register

@@ -27,7 +27,7 @@ def larger_implies_smaller(before: SAState, after: SAState) -> bool:
     """Proposition 1, for the matrices before and after a step, in both directions: the fewest deliveries that satisfy
     M1 also satisfy M2."""
     return all(
-        all(satisfied(column(M2, p), column(M1, p)) for p in processes(M1))
+        all(satisfied(column(M2, p), column(M1, p)) for p in process_range(M1))
         for M1, M2 in ((before.M, after.M), (after.M, before.M))
         if all(satisfied(smaller, larger) for smaller, larger in zip(M2, M1, strict=True))
     )
@@ -36,7 +36,7 @@ def larger_implies_smaller(before: SAState, after: SAState) -> bool:
 @claim("C-SA-L2", "sa", statement="for every event of a process, the constraints after it imply those before it")
 def after_implies_before(model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
     """Lemma 2, for sends and deliveries of user messages (with their extra messages) and deliveries of extra ones."""
-    return later_implies(before.M, model, process, before, event, after)
+    return step_implies(before.M, model, process, before, event, after)
 
 
 @claim("C-SA-L3", "sa", statement="the constraints after the delivery of m imply those carried by m")
@@ -48,7 +48,7 @@ def delivered_implies_carried(model: SA, process: int, before: SAState, event: E
     for d in event.message.dests - {process}:
         if after.M[i - 1][d - 1] > Mm[i - 1][d - 1]:
             Mm = without_column(Mm, d)
-    return later_implies(Mm, model, process, before, event, after)
+    return step_implies(Mm, model, process, before, event, after)
 
 
 @claim("C-SA-L3-sent", "sa", statement="the constraints carried by m imply those before Send(m)")
@@ -58,10 +58,10 @@ def carried_implies_sent(model: SA, before: SAState, event: Event, after: SAStat
         return True
     transmitted = transmitted_by(model, before, event, after) or ()
     return all(
-        satisfied(column(before.M, p), asked(model, before, packet.control, transmitted, p))
+        satisfied(column(before.M, p), demanded_deliveries(model, before, packet.control, transmitted, p))
         for packet in transmitted
         if isinstance(packet, Packet)
-        for p in processes(before.M)
+        for p in process_range(before.M)
     )
 
 
@@ -73,7 +73,7 @@ def delivered_implies_extra(model: SA, process: int, event: Event, after: SAStat
     if model.carried == "a":
         return satisfied(event.control, after.DELIV)
     return satisfied(column(event.control, process), after.DELIV) and all(
-        satisfied(column(event.control, p), column(after.M, p)) for p in processes(after.M) if p != process
+        satisfied(column(event.control, p), column(after.M, p)) for p in process_range(after.M) if p != process
     )
 
 
@@ -125,10 +125,10 @@ def own_column_is_delivered(process: int, state: RSTState) -> bool:
 
 
 @claim("C-SA-PIG", "sa", statement="n + 1 non-zero entries force a column with at least two")
-def a_column_has_two(state: SAState) -> bool:
+def some_column_has_two_entries(state: SAState) -> bool:
     """Section 3, the particular case k = n + 1."""
     M = state.M
-    return entries(M) <= len(M) or any(nonzero(column(M, j)) >= 2 for j in processes(M))
+    return entries(M) <= len(M) or any(nonzero(column(M, j)) >= 2 for j in process_range(M))
 
 
 @claim("C-SA-SZ", "sa", statement="a user message carries at most K non-zero entries")
@@ -150,12 +150,15 @@ def extras_are_small(model: SA, before: SAState, event: Event, after: SAState) -
     return all(model.signal_units(extra) <= len(before.M) for extra in extras)
 
 
-def later_implies(M: Matrix, model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
+def step_implies(M: Matrix, model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
     """Return whether the constraints after a step, with the deliveries made so far, imply those of `M`."""
     transmitted = transmitted_by(model, before, event, after)
     return transmitted is None or all(
-        satisfied(column(M, p), asked(model, before, after.M, transmitted, p, *([after.DELIV] if p == process else [])))
-        for p in processes(M)
+        satisfied(
+            column(M, p),
+            demanded_deliveries(model, before, after.M, transmitted, p, *([after.DELIV] if p == process else [])),
+        )
+        for p in process_range(M)
     )
 
 
@@ -173,7 +176,9 @@ def transmitted_by(model: SA, before: SAState, event: Any, after: SAState) -> Tr
     return next((step.packets for step in found if step.state == after), None)
 
 
-def asked(model: SA, before: SAState, M: Matrix, transmitted: Transmitted, p: int, *known: Vector) -> Vector:
+def demanded_deliveries(
+    model: SA, before: SAState, M: Matrix, transmitted: Transmitted, p: int, *known: Vector
+) -> Vector:
     """Return the deliveries that `M` demands of `p`: the maximum of its column, the columns on the messages to `p`
     since `before` that `M` counts, and the vectors `known`."""
     i = before.i - 1
@@ -206,6 +211,6 @@ def user_messages(past: Past, i: int, j: int) -> list[tuple[int, int]]:
     return sorted(s.id for s in past.sent if s.message.sender == i and j in s.message.dests)
 
 
-def processes(M: Matrix) -> range:
+def process_range(M: Matrix) -> range:
     """Return the process numbers 1 to n of an n x n matrix."""
     return range(1, len(M) + 1)

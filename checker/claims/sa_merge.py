@@ -9,7 +9,7 @@ from precede.checker.history import Past
 from precede.models import Packet
 from precede.models.sa import SA, SAState
 
-from .ks_sets import known_before
+from .ks_sets import known_before_event
 from .registry import claim
 from .sa import extras_possible, user_messages
 
@@ -19,7 +19,7 @@ def zeroed_cells_stay_zero(model: SA, process: int, before: SAState, event: Any,
     """Checked only while no extra (control) message can have been sent, since causal pasts omit them."""
     if not isinstance(event, Packet) or extras_possible(model, past, len(before.M)):
         return True
-    known = known_before(process, event, past)
+    known = known_before_event(process, event, past)
     for k, (old, new) in enumerate(zip(before.M, after.M, strict=True), 1):
         for d, (was, x) in enumerate(zip(old, new, strict=True), 1):
             if x and not was and user_messages(past, k, d)[x - 1] in known:

@@ -14,12 +14,12 @@ from precede.models.sa_matrix import Matrix, entries
 from .registry import claim
 
 
-def triples(M: Matrix) -> int:
+def triples_bytes(M: Matrix) -> int:
     """Return the size of `M` as one triple (sender, destination, count) for each entry (reading SA-19a)."""
     return 8 * entries(M)
 
 
-def grouped(M: Matrix) -> int:
+def grouped_bytes(M: Matrix) -> int:
     """Return the size of `M` grouped by sender (SA-19b): for each non-zero row its id, its most frequent count and the
     destinations that have it, plus destination and count for every other entry."""
     size = 0
@@ -31,7 +31,7 @@ def grouped(M: Matrix) -> int:
     return size
 
 
-def bitmap(M: Matrix) -> int:
+def bitmap_bytes(M: Matrix) -> int:
     """Return the size of `M` as one bit for each cell, plus the counts of the entries (SA-19c)."""
     n = len(M)
     return (n * n + 7) // 8 + 4 * entries(M)
@@ -40,19 +40,19 @@ def bitmap(M: Matrix) -> int:
 @claim("C-SA-19-triples", "sa", statement="triples take at most 8 K bytes")
 def triples_are_linear(model: SA, packet: Packet) -> bool:
     """The size of triples (SA-19a) is linear in n if K is."""
-    return triples(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
+    return triples_bytes(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
 
 
 @claim("C-SA-19-grouped", "sa", statement="one count for each sender, with exceptions, takes at most 8 K bytes")
 def grouped_is_linear(model: SA, packet: Packet) -> bool:
     """The size of the grouped encoding (SA-19b) is linear in n if K is."""
-    return grouped(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
+    return grouped_bytes(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
 
 
 @claim("C-SA-19-bitmap", "sa", statement="a bitmap and counts take at most 8 K bytes")
 def bitmap_is_linear(model: SA, packet: Packet) -> bool:
     """The same bound for the bitmap encoding (SA-19c), although the bitmap itself grows with n^2."""
-    return bitmap(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
+    return bitmap_bytes(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
 
 
 @claim(
@@ -60,7 +60,7 @@ def bitmap_is_linear(model: SA, packet: Packet) -> bool:
 )
 def grouped_is_smaller(packet: Packet) -> bool:
     """Compare the grouped encoding (SA-19b) with triples (SA-19a)."""
-    return grouped(packet.control) <= triples(packet.control)
+    return grouped_bytes(packet.control) <= triples_bytes(packet.control)
 
 
 @claim(
@@ -70,4 +70,4 @@ def grouped_is_smaller(packet: Packet) -> bool:
 )
 def bitmap_is_smaller(packet: Packet) -> bool:
     """Compare the bitmap encoding (SA-19c) with triples (SA-19a)."""
-    return not entries(packet.control) or bitmap(packet.control) <= triples(packet.control)
+    return not entries(packet.control) or bitmap_bytes(packet.control) <= triples_bytes(packet.control)

@@ -18,7 +18,7 @@ from click.exceptions import NoArgsIsHelpError
 
 from ..errors import USAGE, EnvironmentProblem, Interrupted, ModelError, PrecedeError, Stop, UnknownReading
 from ..hooks import before_first_file, notice_handlers
-from ..portable import signals
+from ..portable import available_signals
 from ..version import VERSION
 from .check import ALIASES, check
 from .help_pages import GroupedCommands
@@ -140,7 +140,7 @@ Our objects live long and rarely form cycles; the defaults cost a fifth of a sho
 
 def main() -> None:
     """Run the console command `precede`. SIGTERM ends it as Ctrl-C does, so that no child process outlives it."""
-    for number in signals("SIGINT", "SIGTERM", "SIGHUP"):
+    for number in available_signals("SIGINT", "SIGTERM", "SIGHUP"):
         if signal.getsignal(number) in (signal.SIG_DFL, signal.default_int_handler):
             signal.signal(number, _interrupt)
     before_first_file.append(fork_supervised)

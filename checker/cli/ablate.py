@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from .options import Seconds, ask, json_option, probe_folder, probe_targets, question_options
+from .options import Seconds, build_problem, json_option, probe_folder, probe_targets, question_options
 from .result_output import report
 
 DEFAULT_SENDS = 3
@@ -51,17 +51,17 @@ def ablate(
     """  # fmt: skip
     probe_targets(json_target)
     probe_folder(trace_dir, "--trace-dir", "trace.json")
-    problem = ask(sends=sends, **options)
+    problem = build_problem(sends=sends, **options)
     if sends is None and problem.bounds.sends > DEFAULT_SENDS:  # TotalOrder has a smaller default of its own
-        problem = ask(sends=DEFAULT_SENDS, **options)
+        problem = build_problem(sends=DEFAULT_SENDS, **options)
     from ..analyses.ablation_report import AblationReport
     from ..engine import Limits
     from ..progress import STARTING, ProgressLine
 
     with ProgressLine() as progress:
-        progress.text(STARTING)
+        progress.update(STARTING)
         limits = Limits(max_states, time_limit)
-        result = AblationReport(problem, bool(options["properties"]), limits, trace_dir, progress.text)
+        result = AblationReport(problem, bool(options["properties"]), limits, trace_dir, progress.update)
     return report(result, None, json_target)
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from ..errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
-from ..files import probe, write_text
+from ..files import require_writable, write_text
 from . import completion
 from .options import STDOUT, apply_options, console_for, json_option, probe_targets, write_json
 
@@ -42,22 +42,22 @@ def assumptions(
         raise UsageError("--check and --sends exclude each other: --check uses the bounds of the stored table")
     probe_targets(json_target)
     if target is not None:
-        probe(target, "--write")
+        require_writable(target, "--write")
         if json_target not in (None, STDOUT) and Path(str(json_target)).absolute() == target.absolute():
             raise UsageError(f"--json and --write name the same file, {target}")
-    from ..analyses.assumptions import KEPT, Table, read_table
+    from ..analyses.assumptions import STORED_TABLE, Table, read_table
 
-    stored = read_table(KEPT)
+    stored = read_table(STORED_TABLE)
     written = read_table(target) if target is not None and target.exists() else Table()
     recompute = check or target is not None or sends is not None
     shown, interrupted = _collect_cells(models, Table() if recompute else stored, sends)
     differences = shown.differences(stored) if check else None
     try:
-        _print_table(shown, differences, interrupted, json_target, shown.strange_to(stored))
+        _print_table(shown, differences, interrupted, json_target, shown.find_unlisted_models(stored))
     finally:
         write_json(json_target, shown.as_json(differences))
         if target is not None:
-            written.put(shown.cells.values())
+            written.update(shown.cells.values())
             written.tool = shown.tool
             write_text(target, written.as_text())
     return VIOLATED if differences else INCOMPLETE if interrupted else HOLDS
@@ -67,9 +67,9 @@ def _collect_cells(models: Sequence[str], stored: Table, sends: int | None) -> t
     """Return the models' cells, computed where `stored` lacks them, and whether Ctrl-C interrupted the work."""
     from precede.models.catalog import CATALOG
 
-    from ..analyses.assumptions import Table, compute
+    from ..analyses.assumptions import Table, compute_cells
     from ..loading import load_model
-    from ..progress import STARTING, Progress, ProgressLine, progress_text
+    from ..progress import STARTING, Progress, ProgressLine, format_progress
 
     for name in models:
         load_model(name)
@@ -77,15 +77,15 @@ def _collect_cells(models: Sequence[str], stored: Table, sends: int | None) -> t
     with ProgressLine() as line:
 
         def show(where: str, progress: Progress) -> None:
-            line.text(f"{where}: {progress_text(progress)}")
+            line.update(f"{where}: {format_progress(progress)}")
 
-        line.text(STARTING)
+        line.update(STARTING)
         try:
             for name in models or CATALOG:
-                table.put(stored.of(name).values())
-                if not stored.of(name):
-                    for cell in compute(name, sends, show):
-                        table.put([cell])
+                table.update(stored.get_row(name).values())
+                if not stored.get_row(name):
+                    for cell in compute_cells(name, sends, show):
+                        table.update([cell])
         except KeyboardInterrupt:
             return table, True
     return table, False
@@ -95,10 +95,10 @@ def _print_table(
     table: Table, differences: list[str] | None, interrupted: bool, json_target: str | None, uncompared: Sequence[str]
 ) -> None:
     """Print the table and its differences from the stored one. That table lacks the `uncompared` models."""
-    from ..analyses.assumptions import table_lines
+    from ..analyses.assumptions import format_assumptions
 
     out = console_for(json_target)
-    for line in table_lines(table):
+    for line in format_assumptions(table):
         out.print(line)
     if differences is not None:
         compared = sum(model not in uncompared for model, _ in table.cells)

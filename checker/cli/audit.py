@@ -91,9 +91,9 @@ def audit(json_target: str | None, **values: Any) -> int:
     with ProgressLine() as progress:
         result = run_audit(options, progress)
     if options.html and result.details:
-        from ..page.audit_report import audit_page
+        from ..page.audit_report import render_audit_page
 
-        write_text(Path(options.html), audit_page(result.details))
+        write_text(Path(options.html), render_audit_page(result.details))
     report(result, None, json_target)
     for written, message in ((options.out, "kept in"), (options.html, "page written to")):
         if written:

@@ -66,7 +66,7 @@ def bench(
     from ..analyses.comparison import common_channel, common_load
     from ..loading import load_model
     from ..progress import ProgressLine
-    from ..tlc import require_counterpart, require_specification
+    from ..tlc import require_expressible, require_specification
 
     models = models or ("ks",)
     loaded_models = [load_model(model) for model in models]
@@ -75,19 +75,19 @@ def bench(
     with_tlc = not against or "tlc" in against
     for loaded in loaded_models if with_tlc else ():
         require_specification(loaded.name, ())
-        require_counterpart(loaded.name, loaded.readings, bounds)
+        require_expressible(loaded.name, loaded.readings, bounds)
     with_spin, notes = _select_spin_models(models, bounds, against)
     measurements: list[Measurement] = []
     try:
         with ProgressLine() as progress:
             for model in models:
-                progress.text(f"precede check {model}")
+                progress.update(f"precede check {model}")
                 measurement = measure_precede(model, bounds)
                 measurements.append(measurement)
                 if with_tlc:
                     measurements.append(measure_tlc(model, bounds, workers, progress))
                 if model in with_spin:
-                    progress.text(f"SPIN on {model}")
+                    progress.update(f"SPIN on {model}")
                     measurements.append(spin.measure_spin(measurement, bounds))
     finally:  # what was measured before an interrupt or a failure is not lost
         if measurements:
@@ -106,8 +106,8 @@ def _select_spin_models(
 
     measured, notes = [], []
     for model in models if not against or "spin" in against else ():
-        unsupported = spin.why_not(model, bounds)
-        reason = unsupported or spin.missing_program()
+        unsupported = spin.explain_unsupported(model, bounds)
+        reason = unsupported or spin.find_missing_program()
         if reason is None:
             measured.append(model)
         elif against:
@@ -121,13 +121,15 @@ def _print_measurements(
     measurements: list[Measurement], bounds: Bounds, json_target: str | None, notes: list[str]
 ) -> None:
     """Print the table, unless JSON goes to standard output, and write the JSON."""
-    from ..analyses.benchmark import as_json, machine, table
-    from ..report import aligned, assumptions
+    from ..analyses.benchmark import as_json, describe_machine, table_rows
+    from ..report import describe_bounds, format_table
 
     out = console_for(json_target)
     try:
-        out.print(f"{assumptions(bounds)}; {', '.join(f'{key} {value}' for key, value in machine().items())}\n")
-        for line in aligned(table(measurements), right=range(2, 9)):
+        out.print(
+            f"{describe_bounds(bounds)}; {', '.join(f'{key} {value}' for key, value in describe_machine().items())}\n"
+        )
+        for line in format_table(table_rows(measurements), right=range(2, 9)):
             out.print(line)
         out.print(
             "  seconds: wall clock of the whole process; bytes/state: peak memory above that of 2 processes, 1 send"

@@ -10,7 +10,7 @@ import click
 
 from ..api.model_check import CheckOptions, Engine, SearchOrder, run_check
 from ..progress import ProgressLine
-from ..question import DEFAULT_RUNS, DEFAULT_STEPS, SENDS_BEFORE_SILENCE
+from ..question import DEFAULT_RUNS, DEFAULT_STARVATION_SENDS, DEFAULT_STEPS
 from .help_pages import GroupedOptions
 from .options import apply_options, json_option, limit_options, probe_targets, question_options, trace_option
 from .programs import program_options
@@ -48,7 +48,7 @@ check_options = apply_options(
     click.option("--silence", type=int, metavar="K",
                  help="Instead of checking properties, measure how long a process can be kept from sending while the "
                       "others send up to K more messages. --sends then bounds the run before that, by default to "
-                      f"{SENDS_BEFORE_SILENCE}."),
+                      f"{DEFAULT_STARVATION_SENDS}."),
     click.option("-v", "--verbose", is_flag=True,
                  help="Also show all counts, the memory used, and how often each labelled step ran."),
     trace_option,

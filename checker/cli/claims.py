@@ -19,7 +19,7 @@ from .options import apply_options, console_for, json_option, probe_folder, prob
 if TYPE_CHECKING:
     from rich.console import Console
 
-    from ..verdicts import Decided, Row, Session
+    from ..verdicts import DecidedRow, RegistryRow, Session
     from ..verdicts.reporting import Difference
 
 verdict_options = apply_options(
@@ -83,13 +83,13 @@ def findings(output: Path | None) -> int:
 
     The page shows the registered verdicts. `precede claims --all --check` decides them again.
     """
-    from ..verdicts.findings import page
+    from ..verdicts.findings import render_findings_page
     from .evidence import build_task
 
     if output is None:
-        click.echo(page(build_task), nl=False)
+        click.echo(render_findings_page(build_task), nl=False)
     else:
-        write_text(output, page(build_task))
+        write_text(output, render_findings_page(build_task))
     return HOLDS
 
 
@@ -111,7 +111,7 @@ def _decide(
 ) -> int:  # fmt: skip
     """Decide the named rows of the registry, print the verdicts, and return the exit code."""
     from ..verdicts import Session, load_registry, select_rows
-    from ..verdicts.keeping import Kept
+    from ..verdicts.keeping import ResultCache
     from .evidence import build_task
 
     probe_targets(json_target)
@@ -122,7 +122,7 @@ def _decide(
     if only_list:
         _print_registry(rows, out)
         return HOLDS
-    kept = Kept(keep) if keep is not None else None
+    kept = ResultCache(keep) if keep is not None else None
     session = Session(rows, quick=quick, kept=kept, also=() if ids or kept is None else registry,
                       side_by_side=folder is None, task_of=build_task)  # fmt: skip
     found, interrupted = _run_session(session)
@@ -136,23 +136,23 @@ def _decide(
         if folder is not None:
             witnesses = _write_counterexamples(found, folder, out)
     finally:
-        from ..verdicts.reporting import as_json
+        from ..verdicts.reporting import verdicts_to_json
 
-        document = as_json(kind, found, differences, quick=quick, complete=not interrupted, code=code,
-                           witnesses=witnesses)  # fmt: skip
+        document = verdicts_to_json(kind, found, differences, quick=quick, complete=not interrupted, code=code,
+                           trace_paths=witnesses)  # fmt: skip
         write_json(json_target, document)
     return code
 
 
-def _run_session(session: Session) -> tuple[list[Decided], bool]:
+def _run_session(session: Session) -> tuple[list[DecidedRow], bool]:
     """Return the decided rows, and whether Ctrl-C ended the session early."""
     from ..progress import STARTING, ProgressLine
-    from ..verdicts.tools import SEEDS, Tools
+    from ..verdicts.tools import DEFAULT_Z3_SEEDS, TaskContext
 
-    found: list[Decided] = []
+    found: list[DecidedRow] = []
     with ProgressLine() as progress:
-        progress.text(STARTING)
-        session.tools = Tools(progress.text, seeds=1 if session.quick else SEEDS)
+        progress.update(STARTING)
+        session.tools = TaskContext(progress.update, seeds=1 if session.quick else DEFAULT_Z3_SEEDS)
         try:
             for one in session.decide():
                 found.append(one)
@@ -161,30 +161,30 @@ def _run_session(session: Session) -> tuple[list[Decided], bool]:
     return found, False
 
 
-def _print_registry(rows: Sequence[Row], out: Console) -> None:
+def _print_registry(rows: Sequence[RegistryRow], out: Console) -> None:
     """Print the expected verdict of each row."""
-    from ..report import aligned
-    from ..verdicts.reporting import styled
+    from ..report import format_table
+    from ..verdicts.reporting import style_verdict
 
-    for line in aligned([[row.id, row.about, styled(row.verdict), row.statement] for row in rows]):
+    for line in format_table([[row.id, row.about, style_verdict(row.verdict), row.statement] for row in rows]):
         out.print(line)
 
 
 def _print_verdicts(
-    found: Sequence[Decided], total: int, differences: Sequence[Difference] | None, interrupted: bool, *,
+    found: Sequence[DecidedRow], total: int, differences: Sequence[Difference] | None, interrupted: bool, *,
     in_full: bool, out: Console,
 ) -> None:  # fmt: skip
     """Print the verdict on each row, and the differences from the registry."""
     from ..engine.limits import counted
-    from ..report import aligned
-    from ..verdicts.reporting import details, table
+    from ..report import format_table
+    from ..verdicts.reporting import detail_lines, summary_table
 
     if in_full:
         for one in found:
-            for text in details(one):
+            for text in detail_lines(one):
                 out.print(text, markup=False)
             out.print()
-    for line in aligned(table(found), right=(3, 5)):
+    for line in format_table(summary_table(found), right=(3, 5)):
         out.print(line)
     if differences is not None:
         rows, differing = counted(len(found), "row"), counted(len(differences), "difference")
@@ -195,13 +195,13 @@ def _print_verdicts(
         out.print(f"\nincomplete: interrupted; {len(found)} of {total} rows were decided")
 
 
-def _write_counterexamples(found: Sequence[Decided], folder: Path, out: Console) -> dict[str, str]:
+def _write_counterexamples(found: Sequence[DecidedRow], folder: Path, out: Console) -> dict[str, str]:
     """Write the counterexample to each refuted row, and return the paths by the row's id."""
-    from ..verdicts.showing import write_witness
+    from ..verdicts.showing import write_counterexample
 
     written = {}
     for one in found:
-        file = write_witness(one, folder)
+        file = write_counterexample(one, folder)
         if file is not None:
             written[one.row.id] = str(file)
     out.print(f"\n{len(written)} refuting runs written to {folder}")

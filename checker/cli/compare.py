@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from . import completion
-from .options import ask, console_for, json_option, limit_options, probe_targets, system_options, write_json
+from .options import build_problem, console_for, json_option, limit_options, probe_targets, system_options, write_json
 from .trace_pages import probe_page, write_comparison
 
 
@@ -66,12 +66,12 @@ def compare(
     models = load_model(a, readings_a, settings_a), load_model(b, readings_b, settings_b)
     system["dests"] = system["dests"] or (None if system["groups"] else comparison.common_load(*models))
     system["channel"] = system["channel"] or comparison.common_channel(*models)
-    problem = ask(a, readings=readings_a, settings=settings_a, **system)
-    models = problem.calls.loaded, ask(b, readings=readings_b, settings=settings_b, **system).calls.loaded
+    problem = build_problem(a, readings=readings_a, settings=settings_a, **system)
+    models = problem.calls.loaded, build_problem(b, readings=readings_b, settings=settings_b, **system).calls.loaded
     limits = Limits(max_states, time_limit, memory_limit)
     with ProgressLine() as progress:
-        progress.text(STARTING)
-        found = comparison.compare(*models, problem.bounds, limits=limits, on_progress=progress)
+        progress.update(STARTING)
+        found = comparison.compare_models(*models, problem.bounds, limits=limits, on_progress=progress)
     report, first = ComparisonReport(problem, models, found), found.first_difference()
     out = console_for(json_target)
     try:

@@ -16,14 +16,14 @@ from .options import console_for, json_option, probe_folder, probe_targets, writ
 def demo(into: Path, json_target: str | None) -> int:
     """Check three algorithms, show a bug in a broken one, and confirm a result with TLC if Java is installed."""
     probe_targets(json_target)
-    from ..demo import DRAWING_FILE, PAGE_FILE, TRACE_FILE, demonstrate
+    from ..demo import DRAWING_FILE, PAGE_FILE, TRACE_FILE, run_demo
     from ..progress import STARTING, ProgressLine
 
     probe_folder(into, "--into", TRACE_FILE, DRAWING_FILE, PAGE_FILE)
     out = console_for(json_target)
     with ProgressLine() as progress:
-        progress.text(STARTING)
-        code, document = demonstrate(into, out.print, progress)
+        progress.update(STARTING)
+        code, document = run_demo(into, out.print, progress)
     out.print(f"\nTo step through the run that went wrong, open this page in a browser: {into / PAGE_FILE}")
     write_json(json_target, document)
     return code

@@ -15,11 +15,11 @@ import click
 from ..api.model_check import CheckOptions
 from ..engine import Limits
 from ..errors import ConfigurationError, PrecedeError
-from ..question import ask
+from ..question import build_problem
 from ..verdicts.check_tasks import check_task
-from ..verdicts.comparing import Behaviour, Compare, require_two
-from ..verdicts.rows import Evidence, Row
-from ..verdicts.solving import Prove, SmallestSets, Study, Tlc, require_claims
+from ..verdicts.comparing import BehaviourTask, CompareTask, require_comparable
+from ..verdicts.rows import Evidence, RegistryRow
+from ..verdicts.solving import MinimalityTask, ProveTask, StudyTask, TlcTask, require_claims
 from ..verdicts.tools import Task
 from .check import ALIASES, parse_check
 from .minimal import build_minimal_problem, minimal
@@ -30,7 +30,7 @@ PACKAGE = Path(__file__).parent.parent.parent
 _cached_tasks: dict[tuple[object, ...], Task] = {}
 
 
-def build_task(row: Row, evidence: Evidence) -> Task:
+def build_task(row: RegistryRow, evidence: Evidence) -> Task:
     """Return the task for a piece of evidence; equal command lines share one task.
 
     Raises ConfigurationError, naming the row, if the command line is invalid.
@@ -66,8 +66,8 @@ def _build_behaviour(evidence: Evidence) -> Task:
     options = _parse_check(evidence.arguments)
     other = replace(options, readings=()) if evidence.against is None else _parse_check(evidence.against.split())
     problems = options.build_problem(), other.build_problem()
-    require_two(*problems)
-    return Behaviour(*problems)
+    require_comparable(*problems)
+    return BehaviourTask(*problems)
 
 
 def _build_compare(evidence: Evidence) -> Task:
@@ -77,18 +77,18 @@ def _build_compare(evidence: Evidence) -> Task:
 
     values = _parse(compare, evidence.arguments)
     a, b = (load_model(values[side], values[f"readings_{side}"], values[f"settings_{side}"]) for side in "ab")
-    problem = ask(
+    problem = build_problem(
         values["a"], values["processes"], values["sends"], values["sends_per_process"],
         values["dests"] or (None if values["groups"] else common_load(a, b)), values["groups"],
         values["channel"] or common_channel(a, b), values["self_addressed"], settings=values["settings_a"],
         readings=values["readings_a"],
     )  # fmt: skip
-    return Compare(problem, (a, b), Limits(values["max_states"], values["time_limit"], values["memory_limit"]))
+    return CompareTask(problem, (a, b), Limits(values["max_states"], values["time_limit"], values["memory_limit"]))
 
 
 def _build_prove(evidence: Evidence) -> Task:
     require_claims(tuple(evidence.expect))
-    return Prove(tuple(evidence.expect))
+    return ProveTask(tuple(evidence.expect))
 
 
 def _build_minimal(evidence: Evidence) -> Task:
@@ -96,15 +96,15 @@ def _build_minimal(evidence: Evidence) -> Task:
     problem = build_minimal_problem(
         **{k: values[k] for k in ("model", "processes", "sends", "dests", "settings", "readings")}
     )
-    return SmallestSets(problem.calls, problem.bounds, values["more"], values["sample"], values["seed"])
+    return MinimalityTask(problem.calls, problem.bounds, values["more"], values["sample"], values["seed"])
 
 
 def _build_tlc(evidence: Evidence) -> Task:
     words = [word for word in evidence.arguments if word != "--all"]
     if len(words) != 1:
         raise click.UsageError("write `tlc --all RUN` with one run of tla/manifest.toml")
-    task = Tlc(words[0])
-    task.listed()
+    task = TlcTask(words[0])
+    task.manifest_entry()
     return task
 
 
@@ -117,7 +117,7 @@ def _build_study(evidence: Evidence) -> Task:
         raise click.UsageError(f"no study is called {name}")
     values = _parse(command, [*words, "--out", "DIR"] if "--out" not in words else words)
     full = values["full"]
-    return Study(name, values["scale"] or (1.0 if full else 0.02), values["seeds"] or (5 if full else 3))
+    return StudyTask(name, values["scale"] or (1.0 if full else 0.02), values["seeds"] or (5 if full else 3))
 
 
 BUILDERS: dict[str, Callable[[Evidence], Task]] = {

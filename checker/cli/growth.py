@@ -12,7 +12,7 @@ from . import completion
 from .options import Seconds, console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
-    from ..analyses.growth import Row
+    from ..analyses.growth import GrowthRow
 
 
 @click.command(hidden=True)
@@ -57,17 +57,17 @@ def growth(
     if first > sends:
         raise UsageError(f"--from {first}: --sends {sends} leaves nothing to measure")
     from ..analyses.benchmark import ChildFailed
-    from ..analyses.growth import ENGINES, grow
+    from ..analyses.growth import ENGINES, measure_growth
     from ..loading import load_model
     from ..progress import ProgressLine
 
     loaded = load_model(model, readings).model
     bounds = Bounds(processes=processes, sends=sends, dests=dests or loaded.load, channel=channel or loaded.channel)
-    rows: list[Row] = []
+    rows: list[GrowthRow] = []
     try:
         with ProgressLine() as progress:
             selected = engines or ENGINES[:-1]
-            for row in grow(model, readings, bounds, selected, time_limit, progress.text, first, rounds):
+            for row in measure_growth(model, readings, bounds, selected, time_limit, progress.update, first, rounds):
                 rows.append(row)
     finally:  # what was measured before an interrupt is not lost
         if any(row.exit_code == HOLDS for row in rows):
@@ -80,17 +80,17 @@ def growth(
 
 
 def _print_rows(
-    model: str, readings: tuple[str, ...], bounds: Bounds, rows: list[Row], rounds: int, json_target: str | None
+    model: str, readings: tuple[str, ...], bounds: Bounds, rows: list[GrowthRow], rounds: int, json_target: str | None
 ) -> None:
     """Print the table, unless JSON goes to standard output, and write the JSON."""
-    from ..analyses.growth import as_json, table
+    from ..analyses.growth import as_json, table_rows
     from ..engine.limits import counted
-    from ..report import aligned, assumptions
+    from ..report import describe_bounds, format_table
 
     out = console_for(json_target)
     try:
-        out.print(f"{model}: {assumptions(bounds)}\n")
-        for line in aligned(table(rows), right=(0, 3, 4, 5, 6, 7, 8)):
+        out.print(f"{model}: {describe_bounds(bounds)}\n")
+        for line in format_table(table_rows(rows), right=(0, 3, 4, 5, 6, 7, 8)):
             out.print(line)
         for row in rows:
             if row.note is not None:

@@ -20,19 +20,19 @@ def list_models(names: tuple[str, ...], json_target: str | None) -> None:
     from precede.models.catalog import CATALOG
 
     from ..loading import load_model
-    from ..properties import NAMES
+    from ..properties import BUILT_IN_PROPERTIES
 
     models = {name: load_model(name).model for name in names or CATALOG}
     described = [_describe_model(name, model) for name, model in models.items()]
-    write_json(json_target, LIST.document(models=described, properties=list(NAMES)))
+    write_json(json_target, LIST.document(models=described, properties=list(BUILT_IN_PROPERTIES)))
     if json_target != STDOUT:
-        from ..report import aligned, console
+        from ..report import format_table, make_console
 
-        out = console()
+        out = make_console()
         if names:
             lines = [line for entry in described for line in _format_entry(entry)]
         else:
-            lines = aligned([(entry["name"], entry["load"], entry["title"]) for entry in described], indent=0)
+            lines = format_table([(entry["name"], entry["load"], entry["title"]) for entry in described], indent=0)
         for line in lines:
             out.print(line)
 
@@ -72,21 +72,21 @@ def _format_entry(entry: dict[str, Any]) -> list[Any]:
     """Return the lines of rich text that describe one model."""
     from rich.text import Text
 
-    from ..report import aligned
+    from ..report import format_table
 
     lines = [
         Text(entry["name"], style="bold").append(f"   {entry['title']}" if entry["title"] else "", style="not bold")
     ]
-    lines += aligned(
+    lines += format_table(
         [(key, entry[key]) for key in ("source", "status", "assumes", "load", "channel", "size") if entry[key]]
     )
-    lines += aligned([("checked", ", ".join(entry["checked"])), ("claims", ", ".join(entry["claims"]) or "none")])
+    lines += format_table([("checked", ", ".join(entry["checked"])), ("claims", ", ".join(entry["claims"]) or "none")])
     for key, parameter in entry["parameters"].items():
         default = "none" if parameter["default"] == [] else parameter["default"]
-        lines += aligned([(f"--set {key}", f"{parameter['description']} (default {default})")])
+        lines += format_table([(f"--set {key}", f"{parameter['description']} (default {default})")])
     for id, reading in entry["readings"].items():
-        lines += aligned([(id, reading["question"])])
+        lines += format_table([(id, reading["question"])])
         variants = [(f"{id}{letter}", f"{text} (default)" if letter == reading["default"] else text)
                     for letter, text in reading["variants"].items()]  # fmt: skip
-        lines += aligned(variants, indent=4)
+        lines += format_table(variants, indent=4)
     return [*lines, Text()]

@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from ..progress import STARTING, ProgressLine
-from ..question import DEFAULT_PROCESSES, Question, ask
+from ..question import DEFAULT_PROCESSES, Problem, build_problem
 from . import completion
 from .options import json_option, probe_targets, time_limit_option
 from .result_output import report
@@ -46,16 +46,16 @@ def minimal(
     code is 0 if the model has exactly these sets, 12 if it has more or fewer facts, and 3 if the search was incomplete.
     """
     probe_targets(json_target)
-    from ..symbolic.minimal import minimal as find_minimal_sets
+    from ..symbolic.minimal import check_minimality as find_minimal_sets
 
     problem = build_minimal_problem(**bounds)
     with ProgressLine() as progress:
-        progress.text(STARTING)
+        progress.update(STARTING)
         result = find_minimal_sets(problem.calls, problem.bounds, more=more, sample=sample, seed=seed,
-                                   time_limit=time_limit, on_progress=progress, on_text=progress.text)  # fmt: skip
+                                   time_limit=time_limit, on_progress=progress, on_text=progress.update)  # fmt: skip
     return report(result, None, json_target)
 
 
-def build_minimal_problem(**values: Any) -> Question:
+def build_minimal_problem(**values: Any) -> Problem:
     """Return the problem for the model and bounds of `precede minimal`, which assumes unordered channels."""
-    return ask(**values, channel="unordered", properties=("CausalOrder",))
+    return build_problem(**values, channel="unordered", properties=("CausalOrder",))

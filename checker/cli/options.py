@@ -10,16 +10,16 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from ..bounds import CHANNELS, DESTS, SELF
+from ..bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES
 from ..errors import EnvironmentProblem, UsageError
-from ..files import probe, write_text
-from ..question import DEFAULT_PROCESSES, DEFAULT_SENDS, Question, ask
+from ..files import require_writable, write_text
+from ..question import DEFAULT_PROCESSES, DEFAULT_SENDS, Problem, build_problem
 from . import completion
 
 if TYPE_CHECKING:
     from rich.console import Console
 
-__all__ = ["DEFAULT_PROCESSES", "DEFAULT_SENDS", "Question", "ask"]
+__all__ = ["DEFAULT_PROCESSES", "DEFAULT_SENDS", "Problem", "build_problem"]
 
 STDOUT = "-"
 
@@ -93,7 +93,7 @@ system_options = apply_options(
                  help="The groups for --dests groups, such as '1,2;2,3'."),
     click.option("--channel", type=click.Choice(CHANNELS),
                  help="What the channels promise.  [default: the weakest that the model is made for]"),
-    click.option("--self", "self_addressed", type=click.Choice(SELF), default="forbidden", show_default=True,
+    click.option("--self", "self_addressed", type=click.Choice(SELF_ADDRESSING_MODES), default="forbidden", show_default=True,
                  help="Messages to oneself: forbidden, sent through the network, or delivered within the send."),
 )  # fmt: skip
 
@@ -124,9 +124,9 @@ def probe_targets(json_target: str | None, trace_target: str | None = None) -> N
     if trace_target == STDOUT:
         raise UsageError("--trace -: a trace needs a file; `precede trace show FILE` prints it")
     if trace_target is not None:
-        probe(Path(trace_target), "--trace")
+        require_writable(Path(trace_target), "--trace")
     if json_target is not None and json_target != STDOUT:
-        probe(Path(json_target), "--json")
+        require_writable(Path(json_target), "--json")
         if trace_target is not None and Path(json_target).absolute() == Path(trace_target).absolute():
             raise UsageError(f"--json and --trace name the same file, {json_target}")
 
@@ -148,13 +148,13 @@ def probe_folder(folder: Path | None, flag: str, *names: str) -> None:
         if not folder.is_dir():
             raise EnvironmentProblem(f"{flag} {folder}: there is no such folder")
         for name in names:
-            probe(folder / name, flag)
+            require_writable(folder / name, flag)
 
 
 def console_for(json_target: str | None) -> Console:
     """Return the console for a command's text. It prints nothing if the JSON goes to standard output."""
-    from ..report import console
+    from ..report import make_console
 
-    out = console()
+    out = make_console()
     out.quiet = json_target == STDOUT
     return out

@@ -70,9 +70,9 @@ def takes_program(*more: str) -> Callable[[click.Command], click.Command]:
         callback = command.callback
 
         def run_with_program(model: str | None, **values: Any) -> Any:
-            from ..programs.model import program_of
+            from ..programs.model import build_program
 
-            program = program_of(**{name: values.pop(name) for name in ("program", *more, "answer_limit")})
+            program = build_program(**{name: values.pop(name) for name in ("program", *more, "answer_limit")})
             assert callback is not None
             with program or nullcontext():
                 return callback(model=program or model, **values)

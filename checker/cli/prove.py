@@ -102,7 +102,7 @@ def _prove_claims(
     export = None if smt2 is None else prepare_folder(smt2)
     try:
         with ProgressLine() as progress:
-            proofs.run(condition_limit, progress.text, folder, lambda words: parse_check(words).build_problem())
+            proofs.run(condition_limit, progress.update, folder, lambda words: parse_check(words).build_problem())
     finally:  # an error does not lose the claims that are decided
         report(proofs, None, json_target)
     if export is not None:

@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from ..errors import EnvironmentProblem
-from .options import ask, model_options
+from .options import build_problem, model_options
 from .programs import takes_program
 
 
@@ -27,8 +27,8 @@ def step(scenario: Path | None, port: int, open_browser: bool, **values: Any) ->
     The page is served on the loopback interface only, to whoever has the address that
     is printed, until Ctrl-C. The address of the page holds the run.
     """
-    problem = ask(scenario=scenario, properties=(), **values)
-    from ..stepping import Stepping, serve
+    problem = build_problem(scenario=scenario, properties=(), **values)
+    from ..stepping import Stepper, serve
 
     def announce(address: str) -> None:
         import webbrowser
@@ -38,7 +38,7 @@ def step(scenario: Path | None, port: int, open_browser: bool, **values: Any) ->
             webbrowser.open(address)
 
     try:
-        serve(Stepping(problem.calls, problem.bounds, problem.scenario), port, announce)
+        serve(Stepper(problem.calls, problem.bounds, problem.scenario), port, announce)
     except OSError as error:
         message = f"--port {port}: cannot be served: {error.strerror}; leave it out for a free one"
         raise EnvironmentProblem(message) from None

@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING
 import click
 
 from ..errors import UsageError
-from ..pipeline.places import Place, place_of
+from ..pipeline.places import StoragePath, parse_storage_path
 from .options import Size, json_option, probe_targets
 from .result_output import report
 from .study_compare import compare
 from .study_single import simulate, throughput
 
 if TYPE_CHECKING:
-    from ..pipeline.study.studies import Settings
+    from ..pipeline.study.studies import StudySettings
 
 STUDIES = {
     "jang": "Repeat the study of Jang et al., Section 6.2: RST, PRS and Jang, Figures 2 and 3, and its claims.",
@@ -51,13 +51,13 @@ def _build_study_command(name: str) -> click.Command:
         out: str, full: bool, scale: float | None, seeds: int | None, master: str | None, memory: int,
         base_only: bool = False,
     ) -> int:  # fmt: skip
-        from ..pipeline.study.studies import SMALL, Settings
+        from ..pipeline.study.studies import DEFAULT_SCALE, StudySettings
 
         if full and scale is not None:
             raise UsageError("--full and --scale exclude each other: full is scale 1")
-        size = 1.0 if full else SMALL if scale is None else scale
+        size = 1.0 if full else DEFAULT_SCALE if scale is None else scale
         runs = (5 if full else 3) if seeds is None else seeds
-        return _run_study(place_of(out, "--out"), Settings(name, size, runs, base_only), master, memory)
+        return _run_study(parse_storage_path(out, "--out"), StudySettings(name, size, runs, base_only), master, memory)
 
     options = (
         click.option("--out", required=True, metavar="DIR", help="The folder for the results: a path or an hdfs: URI."),
@@ -81,7 +81,7 @@ study.add_command(simulate)
 study.add_command(throughput)
 
 
-def _run_study(out: Place, settings: Settings, master: str | None, memory: int) -> int:
+def _run_study(out: StoragePath, settings: StudySettings, master: str | None, memory: int) -> int:
     """Run the missing points of a study, then print its results and draw its figures."""
     from ..pipeline.session import check_options
     from ..pipeline.study.job import run_points
@@ -94,10 +94,10 @@ def _run_study(out: Place, settings: Settings, master: str | None, memory: int) 
     for limit in settings.limits():
         click.echo(limit)
     with ProgressLine() as progress:
-        progress.text(f"{len(points)} points; starting Spark")
+        progress.update(f"{len(points)} points; starting Spark")
 
         def show_progress(done: int, all_points: int, seconds: float) -> None:
-            progress.text(f"{done} of {all_points} points finished, {seconds:.0f} s")
+            progress.update(f"{done} of {all_points} points finished, {seconds:.0f} s")
 
         ran = run_points(points, out, master, memory, show_progress)
     click.echo(f"{len(points)} points, {ran} of them run now, {len(points) - ran} kept from before: {out}/points")
@@ -119,7 +119,7 @@ def claims(directory: str, json_target: str | None) -> int:
     from ..pipeline.study.report import StudyReport
 
     probe_targets(json_target)
-    return report(StudyReport(place_of(directory, "DIR")), None, json_target)
+    return report(StudyReport(parse_storage_path(directory, "DIR")), None, json_target)
 
 
 @study.command()
@@ -129,7 +129,7 @@ def plots(directories: tuple[str, ...]) -> int:
     from ..pipeline.study.report import StudyReport
 
     code = 0
-    for out in [place_of(directory, "DIR") for directory in directories]:
+    for out in [parse_storage_path(directory, "DIR") for directory in directories]:
         results = StudyReport(out)
         for path in results.draw_figures(variations=True):
             click.echo(path)
@@ -143,7 +143,7 @@ def plots(directories: tuple[str, ...]) -> int:
 def columns() -> None:
     """List the columns of the Parquet table of points, DIR/points."""
     from ..pipeline.study.tables import COLUMNS
-    from ..report import aligned, console
+    from ..report import format_table, make_console
 
-    for line in aligned([[name, str(kind), text] for name, (kind, text) in COLUMNS.items()]):
-        console().print(line)
+    for line in format_table([[name, str(kind), text] for name, (kind, text) in COLUMNS.items()]):
+        make_console().print(line)

@@ -12,7 +12,7 @@ import click
 
 from ..api.simulation import Load
 from ..errors import UsageError
-from ..pipeline.places import place_of
+from ..pipeline.places import parse_storage_path
 from ..progress import ProgressLine
 from . import completion
 from .options import STDOUT, json_option, probe_targets
@@ -29,10 +29,10 @@ class LoggedProgress(ProgressLine):
 
     due, pause = 0.0, 1.0
 
-    def text(self, text: str) -> None:
+    def update(self, text: str) -> None:
         """Show the text, unless another one was shown a moment ago."""
-        if self._shown:
-            super().text(text)
+        if self._enabled:
+            super().update(text)
         elif time.monotonic() >= self.due:
             print(text, file=sys.stderr, flush=True)
             self.due, self.pause = time.monotonic() + self.pause, min(2 * self.pause, MAX_PAUSE)
@@ -77,13 +77,13 @@ def compare(
         _parse_numbers("--delay", delay, float, "0.1,1"),
     )
     comparison = LoadComparison(names, sizes, delays, **options)
-    folder = place_of(out, "--out")
+    folder = parse_storage_path(out, "--out")
     if not isinstance(folder, Path):
         raise UsageError(f"--out {out}: `study compare` runs without Spark; name a local folder")
     prepare_folder(folder)
     probe_targets(json_target)
     with LoggedProgress() as progress:
-        comparison.run(folder, progress.text)
+        comparison.run(folder, progress.update)
     try:
         return report(comparison, None, json_target)
     finally:

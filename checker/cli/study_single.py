@@ -44,8 +44,8 @@ def throughput(processes: str, deliveries: int, algorithms: str | None, json_tar
     """Measure the compiled algorithms: deliveries in a second of CPU time, by algorithm, load and size."""
     from ..formats import THROUGHPUT
     from ..pipeline.study.kernels import KERNELS
-    from ..pipeline.study.throughput import measure, table
-    from ..report import aligned, console
+    from ..pipeline.study.throughput import measure_throughput, table_rows
+    from ..report import format_table, make_console
 
     probe_targets(json_target)
     try:
@@ -56,11 +56,11 @@ def throughput(processes: str, deliveries: int, algorithms: str | None, json_tar
     if set(names) - set(KERNELS):
         raise UsageError(f"--algorithms {algorithms}: only {', '.join(KERNELS)} are compiled")
     with ProgressLine() as progress:
-        measured = measure(names, sizes, deliveries, progress.text)
+        measured = measure_throughput(names, sizes, deliveries, progress.update)
     if json_target != "-":
-        out = console()
+        out = make_console()
         out.print("deliveries in a second of CPU time, each with its share of the sends; delays and intervals 0.1 s")
-        for line in aligned(table(measured), right=range(2, 2 + len(sizes))):
+        for line in format_table(table_rows(measured), right=range(2, 2 + len(sizes))):
             out.print(line)
     write_json(json_target, THROUGHPUT.document(measured=[each._asdict() for each in measured]))
 

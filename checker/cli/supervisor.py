@@ -21,10 +21,10 @@ from typing import NoReturn
 import click
 
 from ..errors import ModelError
-from ..portable import can_fork, signals
+from ..portable import available_signals, can_fork
 
-FORWARDED_SIGNALS = signals("SIGINT", "SIGTERM", "SIGHUP")
-CRASH_SIGNALS = signals("SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSYS", "SIGTRAP")
+FORWARDED_SIGNALS = available_signals("SIGINT", "SIGTERM", "SIGHUP")
+CRASH_SIGNALS = available_signals("SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSYS", "SIGTRAP")
 """Signals that mean that a process has crashed."""
 SET_PARENT_DEATH_SIGNAL = 1
 """PR_SET_PDEATHSIG of Linux."""

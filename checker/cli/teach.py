@@ -23,15 +23,15 @@ def teach(output: Path, open_browser: bool) -> None:
     """
     import webbrowser
 
-    from ..course.pages import course_pages
+    from ..course.pages import render_course
     from ..progress import ProgressLine
 
     make_folder(output)
     pages = {}
     with ProgressLine() as progress:
-        for name, text in course_pages():
+        for name, text in render_course():
             pages[name] = text
-            progress.text(f"running the algorithms: {name} is ready")
+            progress.update(f"running the algorithms: {name} is ready")
     for name, text in pages.items():
         write_text(output / name, text)
     address = (output / "index.html").resolve().as_uri()

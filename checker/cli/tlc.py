@@ -25,7 +25,7 @@ from .options import (
 from .result_output import report
 
 if TYPE_CHECKING:
-    from ..analyses.tlc_runs import Outcome
+    from ..analyses.tlc_runs import EntryResult
 
 tlc_options = apply_options(
     question_options,
@@ -105,29 +105,38 @@ def tlc_all(wanted: tuple[str, ...], time_limit: float | None, json_target: str 
     expected, 1 when something is not, 3 when a run is incomplete or missing.
     """
     probe_targets(json_target)
-    from ..analyses.tlc_runs import HEAD, RIGHT, carry_out, exit_code, row, runs_json, select_runs, widths
-    from ..report import aligned
-    from ..tlc.manifest import manifest
+    from ..analyses.tlc_runs import (
+        COLUMN_TITLES,
+        NUMERIC_COLUMNS,
+        compute_column_widths,
+        exit_code,
+        format_row,
+        run_entry,
+        runs_json,
+        select_runs,
+    )
+    from ..report import format_table
+    from ..tlc.manifest import read_manifest
     from ..tlc.tools import find_jar, find_java
 
-    runs = select_runs(manifest(), wanted)
+    runs = select_runs(read_manifest(), wanted)
     find_java(), find_jar()
-    outcomes: list[Outcome] = []
+    outcomes: list[EntryResult] = []
     interrupted = ""
     out = console_for(json_target)
-    columns = widths(runs)
+    columns = compute_column_widths(runs)
 
     def print_row(cells: Sequence[str]) -> None:
-        out.print(aligned([cells], right=RIGHT, widths=columns)[0])
+        out.print(format_table([cells], right=NUMERIC_COLUMNS, widths=columns)[0])
         out.file.flush()  # into a pipe or a file as well
 
-    print_row(HEAD)
+    print_row(COLUMN_TITLES)
     try:
         for number, run in enumerate(runs, 1):
             with ProgressLine() as progress:
-                progress.text(f"{number} of {len(runs)}: {run.name}")
-                outcomes.append(carry_out(run, time_limit))
-            print_row(row(outcomes[-1]))
+                progress.update(f"{number} of {len(runs)}: {run.name}")
+                outcomes.append(run_entry(run, time_limit))
+            print_row(format_row(outcomes[-1]))
     except KeyboardInterrupt:
         interrupted = f"; interrupted in {run.name}"
     finally:  # report the finished runs in any case

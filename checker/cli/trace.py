@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from ..errors import UsageError
-from ..files import probe, write_text
+from ..files import require_writable, write_text
 from ..programs import Program
 from .options import (
     STDOUT,
@@ -39,9 +39,9 @@ def trace() -> None:
 def show(file: Path, differences: bool, process: int | None) -> None:
     """Print a trace as text."""
     from ..trace import read_trace
-    from ..trace.text import show
+    from ..trace.text import format_trace
 
-    click.echo(show(read_trace(file), differences=differences, process=process))
+    click.echo(format_trace(read_trace(file), differences=differences, process=process))
 
 
 @trace.command()
@@ -52,11 +52,11 @@ def draw(file: Path, output: str) -> None:
     if output != STDOUT:
         if Path(output).suffix.lower() not in ("", ".svg"):
             raise UsageError(f"-o {output}: the diagram is SVG; name a file that ends in .svg")
-        probe(Path(output), "-o")
-    from ..diagram import draw
+        require_writable(Path(output), "-o")
+    from ..diagram import draw_diagram
     from ..trace import read_trace
 
-    svg = draw(read_trace(file))
+    svg = draw_diagram(read_trace(file))
     if output == STDOUT:
         click.echo(svg)
     else:
@@ -98,9 +98,9 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
     from ..calls import ModelCalls
     from ..progress import ProgressLine
     from ..tlc import require_specification
-    from ..tlc.validating import validate
+    from ..tlc.validating import validate_trace
     from ..trace import read_trace
-    from ..trace.replay import reload, replay
+    from ..trace.replay import load_trace_model, replay
 
     trace = read_trace(file)
     require_specification(trace.model, (), trace.scenario)
@@ -108,8 +108,8 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
     if not outcome.same:
         raise UsageError(f"{file} is not a run of the current model: {outcome.explanation}")
     with ProgressLine() as progress:
-        found = validate(
-            ModelCalls(reload(trace), trace.bounds), trace.bounds, trace.schedule,
+        found = validate_trace(
+            ModelCalls(load_trace_model(trace), trace.bounds), trace.bounds, trace.schedule,
             time_limit=time_limit, on_progress=progress,
         )  # fmt: skip
     write_json(json_target, found.as_json())
@@ -152,14 +152,14 @@ def shrink(
     from ..progress import ProgressLine
     from ..seeking.smallest import select_violated_property, shrink_trace
     from ..trace import read_trace
-    from ..trace.replay import reload
+    from ..trace.replay import load_trace_model
 
     trace = read_trace(file)
-    loaded = reload(trace, model)
+    loaded = load_trace_model(trace, model)
     item = select_violated_property(trace, loaded, property)
     with ProgressLine() as progress:
         result = shrink_trace(loaded, trace, item, explore_seconds=None if local else explore_limit, seconds=time_limit,
-                              on_text=progress.text, on_progress=progress)  # fmt: skip
+                              on_text=progress.update, on_progress=progress)  # fmt: skip
     return report(result, output, json_target)
 
 
@@ -175,14 +175,14 @@ def scenario(file: Path, output: str, model: str | None) -> None:
     needs --model.
     """
     if output != STDOUT:
-        probe(Path(output), "-o")
-    from ..seeking.scenario_check import require_shown
-    from ..seeking.scenario_text import scenario_of
+        require_writable(Path(output), "-o")
+    from ..seeking.scenario_check import require_reproduced
+    from ..seeking.scenario_text import format_scenario
     from ..trace import read_trace
 
     trace = read_trace(file)
-    text = scenario_of(trace, "FILE" if output == STDOUT else output)
-    require_shown(trace, text, model)
+    text = format_scenario(trace, "FILE" if output == STDOUT else output)
+    require_reproduced(trace, text, model)
     if output == STDOUT:
         click.echo(text, nl=False)
     else:

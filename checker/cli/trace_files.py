@@ -8,9 +8,10 @@ from typing import Any
 import click
 
 from ..errors import UsageError
-from ..files import probe, write_text
+from ..files import require_writable, write_text
 from . import completion
-from .options import STDOUT, Question, ask, system_options, trace_file
+from .options import STDOUT, Problem, system_options, trace_file
+from .options import build_problem as ask
 
 FORMATS = ("itf", "shiviz", "mermaid", "dot", "svg", "python", "tla")
 
@@ -33,7 +34,7 @@ def export(file: Path, format: str, output: str, model: str | None) -> None:
     tla      a module that TLC follows, and beside it its configuration
     """
     if output != STDOUT:
-        probe(Path(output), "-o")
+        require_writable(Path(output), "-o")
     from ..exports import export
     from ..trace import read_trace
 
@@ -66,11 +67,11 @@ def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
     Quint) need --model and the bounds of the run. In both cases the Python model replays the run, and must
     reach the states in the file.
     """
-    probe(Path(output), "-o")
+    require_writable(Path(output), "-o")
     from ..exports.trace_import import import_trace
     from ..trace import write_trace
 
-    def build_problem() -> Question:
+    def build_problem() -> Problem:
         if model is None:
             raise UsageError(
                 f"{file}: give --model to say which model these states belong to, and the bounds of the run"

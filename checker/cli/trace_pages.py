@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 import click
 
 from ..errors import EnvironmentProblem, UsageError
-from ..files import probe, write_text
+from ..files import require_writable, write_text
 from .options import STDOUT, model_option
 from .programs import takes_program
 
 if TYPE_CHECKING:
     from ..loading import LoadedModel
-    from ..page.executing import GivenModel
+    from ..page.executing import ModelSource
     from ..trace import Trace
 
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     help="States to branch into; fewer make the page quicker to write.  [default: as many as fit in 1 MB]",
 )
 def html(
-    files: tuple[Path, ...], output: str, model: GivenModel, beside: str | None, readings: tuple[str, ...],
+    files: tuple[Path, ...], output: str, model: ModelSource, beside: str | None, readings: tuple[str, ...],
     settings: tuple[str, ...], max_states: int | None,
 ) -> None:  # fmt: skip
     """Make one page out of traces: play a run, see why a message waits, and try other steps.
@@ -46,29 +46,29 @@ def html(
     if output != STDOUT:
         probe_page(output, "-o")
     from ..loading import load_model
-    from ..page import page
-    from ..page.document import AHEAD, SIZE
-    from ..page.pairs import Side, name_of, rerun, shown, side_by_side
+    from ..page import render_page
+    from ..page.document import MAX_BRANCH_STATES, MAX_DATA_BYTES
+    from ..page.pairs import Side, build_view, display_name, rerun, side_by_side
     from ..progress import ProgressLine
     from ..trace import read_trace
 
     traces = [read_trace(file) for file in files]
     second = None if beside is None else load_model(beside, readings, settings)
-    share = AHEAD // len(files) if max_states is None else max_states, SIZE // len(files)
+    share = MAX_BRANCH_STATES // len(files) if max_states is None else max_states, MAX_DATA_BYTES // len(files)
     documents = []
     with ProgressLine() as progress:
         for file, trace in zip(files, traces, strict=True):
-            progress.text(f"{file.name}: exploring the states around the run")
+            progress.update(f"{file.name}: exploring the states around the run")
             if second is None:
-                documents.append(shown(trace, "", model, *share))
+                documents.append(build_view(trace, "", model, *share))
             else:
-                documents.append(side_by_side(Side(name_of(trace), trace, model), rerun(trace, second), *share))
+                documents.append(side_by_side(Side(display_name(trace), trace, model), rerun(trace, second), *share))
             if len(files) > 1:
                 documents[-1]["called"] = f"{file.stem}: {documents[-1]['called']}"
     for document in documents:
         if model is not None and document["notExecuted"]:
             click.echo(f"note: the page shows only what the trace holds, because {document['notExecuted']}", err=True)
-    text = page(documents, documents[0]["called"])
+    text = render_page(documents, documents[0]["called"])
     if output == STDOUT:
         click.echo(text, nl=False)
     else:
@@ -86,12 +86,12 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
 
     Without files it shows the runs that come with precede, which refute claims and readings of the papers.
     """
-    from ..page import page
-    from ..page.committed import committed_exhibits
+    from ..page import render_page
+    from ..page.committed import bundled_exhibits
     from ..page.gallery import Exhibit
-    from ..page.gallery import gallery as gallery_of
-    from ..page.notebook import AHEAD
-    from ..page.pairs import shown
+    from ..page.gallery import render_gallery as gallery_of
+    from ..page.notebook import MAX_BRANCH_STATES
+    from ..page.pairs import build_view
     from ..progress import ProgressLine
     from ..trace import read_trace
 
@@ -100,31 +100,31 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
         raise UsageError("two of the files have the same name, and the pages are called after them")
     if any(file.stem.lower() == "index" for file in files):
         raise UsageError("a trace called index would get the page index.html, which is the gallery: rename it")
-    exhibits = exhibits or committed_exhibits()
+    exhibits = exhibits or bundled_exhibits()
     make_folder(output)
     with ProgressLine() as progress:
         for number, exhibit in enumerate(exhibits, 1):
-            progress.text(f"run {number} of {len(exhibits)}: {exhibit.name}")
-            document = shown(exhibit.trace, ahead=AHEAD) | {"exhibit": exhibit.shows}
-            write_text(output / exhibit.page, page([document], document["called"]))
+            progress.update(f"run {number} of {len(exhibits)}: {exhibit.name}")
+            document = build_view(exhibit.trace, ahead=MAX_BRANCH_STATES) | {"exhibit": exhibit.shows}
+            write_text(output / exhibit.page, render_page([document], document["called"]))
     write_text(output / "index.html", gallery_of(exhibits, title))
     click.echo(f"{len(exhibits)} runs, written to {output / 'index.html'}")
 
 
 def write_comparison(file: Path, joint: Trace, models: tuple[LoadedModel, LoadedModel], explanation: str) -> None:
     """Write the page of a run of `precede compare`, whose last step shows the difference in `explanation`."""
-    from ..page import page
-    from ..page.pairs import compared
+    from ..page import render_page
+    from ..page.pairs import build_comparison
 
-    document = compared(joint, models, explanation)
-    write_text(file, page([document], document["called"]))
+    document = build_comparison(joint, models, explanation)
+    write_text(file, render_page([document], document["called"]))
 
 
 def probe_page(file: str, option: str) -> None:
     """Raise a PrecedeError before a long run if the file has no HTML suffix or cannot be written."""
     if Path(file).suffix.lower() not in ("", ".html", ".htm") or file == STDOUT:
         raise UsageError(f"{option} {file}: the page is HTML; name a file that ends in .html")
-    probe(Path(file), option)
+    require_writable(Path(file), option)
 
 
 def make_folder(output: Path) -> None:
@@ -133,4 +133,4 @@ def make_folder(output: Path) -> None:
         output.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise EnvironmentProblem(f"-o {output}: cannot be made: {error.strerror}") from None
-    probe(output / "index.html", "-o")
+    require_writable(output / "index.html", "-o")

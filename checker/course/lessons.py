@@ -9,15 +9,15 @@ from typing import Any
 
 from ..bounds import Bounds
 from ..calls import ModelCalls
-from ..event_text import Names
+from ..event_text import DisplayNames
 from ..loading import LoadedModel, load_model
-from ..page.telling import with_names
-from ..result import Event, ReceiveEvent, Schedule, SendEvent, Witness
+from ..page.telling import apply_names
+from ..result import Counterexample, Event, ReceiveEvent, Schedule, SendEvent
 from ..run import Run
-from ..run.explanations import explained
-from ..run.violations import broken_at_end
+from ..run.explanations import explain_violation
+from ..run.violations import is_violated_in_state
 from ..scenario import parse_scenario
-from ..trace import Trace, record
+from ..trace import Trace, record_trace
 
 PEOPLE = ("Ann", "Bob", "Carol")
 SOURCE = "precede teach"
@@ -32,7 +32,7 @@ class Lesson:
     intro: str
     run: list[str]
     ask_after: int
-    question: str
+    problem: str
     answers: list[list[str]]
     right: int
     moral: str
@@ -55,61 +55,61 @@ def read_course() -> tuple[list[Lesson], dict[str, Algorithm]]:
     return lessons, {one.algorithm: Algorithm(**course["algorithm"].get(one.algorithm, {})) for one in lessons}
 
 
-def model_of(algorithm: str) -> LoadedModel:
+def load_lesson_model(algorithm: str) -> LoadedModel:
     """Load a built-in model, or the course's own model "numbered"."""
     if algorithm != "numbered":
         return load_model(algorithm)
     return replace(load_model(f"{Path(__file__).with_name('numbered.py')}:Numbered"), name=algorithm)
 
 
-def trace_of(lesson: Lesson, model: LoadedModel) -> Trace:
+def lesson_trace(lesson: Lesson, model: LoadedModel) -> Trace:
     """Return a lesson's trace. It follows a scenario, so its branches reorder the same messages."""
     lines = [line.split() for line in lesson.run]
-    scenario = parse_scenario(_script(lines), "of this lesson")
+    scenario = parse_scenario(_scenario_source(lines), "of this lesson")
     messages = {message.name: message for message in scenario.messages}
     schedule: list[Event] = [
-        SendEvent(_number(who), messages[name].dests)
+        SendEvent(_process_number(who), messages[name].dests)
         if verb == "sends"
-        else ReceiveEvent(_number(who), messages[name].id)
+        else ReceiveEvent(_process_number(who), messages[name].id)
         for who, verb, name, *_ in lines
     ]
     bounds = Bounds(scenario.processes, len(messages))
     calls = ModelCalls(model, bounds)
-    witness = _witness(Run(calls, bounds), tuple(schedule), lesson.violates) if lesson.violates else None
-    trace = record(
+    witness = _find_violation(Run(calls, bounds), tuple(schedule), lesson.violates) if lesson.violates else None
+    trace = record_trace(
         calls, bounds, tuple(schedule), property=lesson.violates, witness=witness, scenario=scenario, source=SOURCE
     )
-    return with_people(trace, trace.names)
+    return name_people(trace, trace.names)
 
 
-def with_people(trace: Trace, names: Names) -> Trace:
+def name_people(trace: Trace, names: DisplayNames) -> Trace:
     """Return the trace with these message names, and its processes named Ann, Bob and Carol."""
     trace = replace(trace, names=replace(names, processes=PEOPLE[: trace.bounds.processes]))
     if trace.violation is None:
         return trace
     return replace(
-        trace, violation=replace(trace.violation, explanation=with_names(trace, trace.violation.explanation))
+        trace, violation=replace(trace.violation, explanation=apply_names(trace, trace.violation.explanation))
     )
 
 
-def _number(person: str) -> int:
+def _process_number(person: str) -> int:
     return PEOPLE.index(person) + 1
 
 
-def _script(lines: list[list[str]]) -> str:
+def _scenario_source(lines: list[list[str]]) -> str:
     """Return a scenario in which each process sends the lesson's messages after the same deliveries."""
-    script = [f"processes {max(_number(word) for line in lines for word in line if word in PEOPLE)}"]
+    script = [f"processes {max(_process_number(word) for line in lines for word in line if word in PEOPLE)}"]
     for i, (who, verb, name, *rest) in enumerate(lines):
         if verb == "sends":
-            dests = ", ".join(str(_number(person)) for person in rest[1:])
+            dests = ", ".join(str(_process_number(person)) for person in rest[1:])
             seen = ", ".join(line[2] for line in lines[:i] if line[:2] == [who, "delivers"])
-            script.append(f"{name}: {_number(who)} -> {dests}{f' after {seen}' if seen else ''}")
+            script.append(f"{name}: {_process_number(who)} -> {dests}{f' after {seen}' if seen else ''}")
     return "\n".join(script)
 
 
-def _witness(run: Run, schedule: Schedule, property: str) -> Witness:
+def _find_violation(run: Run, schedule: Schedule, property: str) -> Counterexample:
     for number, event in enumerate(schedule, 1):
         taken = run.take(event)
-        if property in taken.wrong or broken_at_end(run, property):
-            return explained(run, property, schedule[:number], taken)
+        if property in taken.wrong or is_violated_in_state(run, property):
+            return explain_violation(run, property, schedule[:number], taken)
     raise AssertionError(f"the run of the lesson does not violate {property}")

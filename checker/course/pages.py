@@ -6,35 +6,35 @@ from collections.abc import Iterator
 from dataclasses import asdict
 from html import escape
 
-from ..page import document_of, page
-from ..page.building import static_page
+from ..page import build_document, render_page
+from ..page.building import render_index_page
 from ..page.document import Document
-from .lessons import Lesson, model_of, read_course, trace_of
-from .switches import broken_runs
+from .lessons import Lesson, lesson_trace, load_lesson_model, read_course
+from .switches import ablation_documents
 
 TITLE = "Causal order in eight runs"
 
 
-def course_pages() -> Iterator[tuple[str, str]]:
+def render_course() -> Iterator[tuple[str, str]]:
     """Yield the name and contents of each file, the index last."""
     lessons, algorithms = read_course()
     contents = [(f"lesson-{number}.html", lesson.title) for number, lesson in enumerate(lessons, 1)]
     broken: dict[str, list[Document]] = {}
     for i, lesson in enumerate(lessons):
-        algorithm, model = algorithms[lesson.algorithm], model_of(lesson.algorithm)
+        algorithm, model = algorithms[lesson.algorithm], load_lesson_model(lesson.algorithm)
         if lesson.algorithm not in broken:
-            broken[lesson.algorithm] = list(broken_runs(algorithm, model))
-        own = document_of(trace_of(lesson, model), model=model)
+            broken[lesson.algorithm] = list(ablation_documents(algorithm, model))
+        own = build_document(lesson_trace(lesson, model), model=model)
         own["lesson"] = asdict(lesson) | {"number": i + 1, "contents": contents, "course": TITLE}
         shared = {"called": f"{i + 1}. {lesson.title}", "pseudoCode": algorithm.steps | algorithm.switches}
         for document in broken[lesson.algorithm]:
             document["beside"]["run"] |= shared
         documents = [document | shared for document in (own, *broken[lesson.algorithm])]
-        yield contents[i][0], page(documents, lesson.title, "lesson.js")
-    yield "index.html", _index(lessons, [file for file, _ in contents])
+        yield contents[i][0], render_page(documents, lesson.title, "lesson.js")
+    yield "index.html", _render_index(lessons, [file for file, _ in contents])
 
 
-def _index(lessons: list[Lesson], files: list[str]) -> str:
+def _render_index(lessons: list[Lesson], files: list[str]) -> str:
     cards = "".join(
         f'<article><a href="{file}"><b>{number}. {escape(lesson.title)}</b></a><p>{escape(lesson.intro)}</p></article>'
         for number, (lesson, file) in enumerate(zip(lessons, files, strict=True), 1)
@@ -49,4 +49,4 @@ def _index(lessons: list[Lesson], files: list[str]) -> str:
         "<h2>After the course</h2><p>precede made these pages by running the algorithms. <code>precede step ks</code> "
         "lets you take any step by hand, and <code>precede check ks</code> tries every run up to a bound.</p></main>",
     ]
-    return static_page(TITLE, body)
+    return render_index_page(TITLE, body)

@@ -8,15 +8,15 @@ from ..analyses.ablation import Ablation, default_properties
 from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..engine import Limits
-from ..event_text import Names
+from ..event_text import DisplayNames
 from ..loading import LoadedModel
 from ..page.document import Document
 from ..page.pairs import Side, rerun, side_by_side
 from ..stop_reason import raise_if_interrupted
-from ..trace import record
-from .lessons import SOURCE, Algorithm, with_people
+from ..trace import record_trace
+from .lessons import SOURCE, Algorithm, name_people
 
-HARMS = {
+FAILURES = {
     "CausalOrder": "a message is delivered too early",
     "Delivery": "a message is never delivered",
     "Minimality": "the notes are not exactly those that are needed",
@@ -24,28 +24,28 @@ HARMS = {
 """A description of each possible failure, the most severe first."""
 
 
-def broken_runs(algorithm: Algorithm, model: LoadedModel) -> Iterator[Document]:
+def ablation_documents(algorithm: Algorithm, model: LoadedModel) -> Iterator[Document]:
     """Yield a viewer document per switch: the shortest run to the most severe failure without that step."""
     if not algorithm.switches:
         return
     bounds = Bounds(**algorithm.bounds)
     calls = ModelCalls(model, bounds)
-    ablation = Ablation(calls, bounds, tuple(p for p in default_properties(calls) if p in HARMS), Limits())
-    ablation.whole()
+    ablation = Ablation(calls, bounds, tuple(p for p in default_properties(calls) if p in FAILURES), Limits())
+    ablation.run_baseline()
     steps = {step.label: step for step in ablation.steps}
     for label, words in algorithm.switches.items():
-        found = ablation.taken_out(steps[label])
+        found = ablation.ablate(steps[label])
         raise_if_interrupted(found.stopped)
         witnesses = {result.name: result.witness for result in found.properties if result.witness}
         assert witnesses and found.calls, f"nothing goes wrong without {label}: {found.note}"
-        harm = next(property for property in HARMS if property in witnesses)
+        harm = next(property for property in FAILURES if property in witnesses)
         witness = witnesses[harm]
-        trace = record(found.calls, bounds, witness.schedule, property=harm, witness=witness, source=SOURCE)
+        trace = record_trace(found.calls, bounds, witness.schedule, property=harm, witness=witness, source=SOURCE)
         sent = [step.id for step in trace.steps if step.is_send and step.id]
-        trace = with_people(trace, Names(messages={message: f"m{i}" for i, message in enumerate(sent, 1)}))
+        trace = name_people(trace, DisplayNames(messages={message: f"m{i}" for i, message in enumerate(sent, 1)}))
         broken = Side("the broken algorithm", trace, found.calls.loaded)
         document = side_by_side(broken, rerun(trace, model, "the whole algorithm"), ahead=0)
         document["beside"]["shown"] = False
         within = f"{bounds.processes} processes and at most {bounds.sends} messages"
         within += " that go to everybody" if bounds.dests == "broadcast" else ""
-        yield document | {"switch": {"label": label, "words": words, "harm": HARMS[harm], "within": within}}
+        yield document | {"switch": {"label": label, "words": words, "harm": FAILURES[harm], "within": within}}

@@ -4,6 +4,6 @@
 `labels` places the names. `marks`, `style` and `legend` define the symbols, and `svg` builds the elements.
 """
 
-from .drawing import draw
+from .drawing import draw_diagram
 
-__all__ = ["draw"]
+__all__ = ["draw_diagram"]

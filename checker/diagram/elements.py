@@ -10,25 +10,27 @@ from xml.sax.saxutils import escape, quoteattr
 from ..trace.values import printable
 
 FONT = "Inter, Helvetica, Arial, 'Liberation Sans', 'DejaVu Sans', sans-serif"
-LONGEST_NAME = 17
+MAX_NAME_LENGTH = 17
 
 
 def element(tag: str, *children: str, **attributes: str | float) -> str:
     """Build an element from finished `children`. An underscore in an attribute name stands for a hyphen."""
-    given = "".join(f" {key.rstrip('_').replace('_', '-')}={_quoted(value)}" for key, value in attributes.items())
+    attribute_text = "".join(
+        f" {key.rstrip('_').replace('_', '-')}={_quote_attribute(value)}" for key, value in attributes.items()
+    )
     if not children:
-        return f"<{tag}{given}/>"
-    return f"<{tag}{given}>{''.join(children)}</{tag}>"
+        return f"<{tag}{attribute_text}/>"
+    return f"<{tag}{attribute_text}>{''.join(children)}</{tag}>"
 
 
 def group(title: str, *children: str, **attributes: str | float) -> str:
     """Group elements under a tooltip, which screen readers also use."""
-    return element("g", element("title", characters(title)), *children, **attributes)
+    return element("g", element("title", escape_text(title)), *children, **attributes)
 
 
 def text(x: float, y: float, content: str, **attributes: str | float) -> str:
     """Build a line of text with its baseline at `y`."""
-    return element("text", characters(content), x=x, y=y, **attributes)
+    return element("text", escape_text(content), x=x, y=y, **attributes)
 
 
 def line(x1: float, y1: float, x2: float, y2: float, **attributes: str | float) -> str:
@@ -36,15 +38,15 @@ def line(x1: float, y1: float, x2: float, y2: float, **attributes: str | float) 
     return element("line", x1=x1, y1=y1, x2=x2, y2=y2, **attributes)
 
 
-def characters(content: str) -> str:
+def escape_text(content: str) -> str:
     """Escape text content, keeping line breaks and replacing other control characters."""
     return "\n".join(escape(printable(part)) for part in content.split("\n"))
 
 
-def shortened(name: str) -> str:
+def shorten_name(name: str) -> str:
     """Shorten a name to fit beside a mark. Both its ends are kept, since ids often differ only at the end."""
-    half = LONGEST_NAME // 2
-    return name if len(name) <= LONGEST_NAME else f"{name[:half]}…{name[-half:]}"
+    half = MAX_NAME_LENGTH // 2
+    return name if len(name) <= MAX_NAME_LENGTH else f"{name[:half]}…{name[-half:]}"
 
 
 def text_width(content: str, size: float) -> float:
@@ -52,10 +54,10 @@ def text_width(content: str, size: float) -> float:
     return 0.62 * size * len(content)
 
 
-def average_width(size: float) -> float:
+def average_char_width(size: float) -> float:
     """Estimate the width in pixels of one character of running text."""
     return 0.53 * size
 
 
-def _quoted(value: str | float) -> str:
+def _quote_attribute(value: str | float) -> str:
     return quoteattr(value) if isinstance(value, str) else f'"{round(value, 1):g}"'

@@ -8,9 +8,9 @@ from ..history import MessageId
 from ..trace.data import Trace
 from .elements import element
 
-INK = "#1f2933"
-MUTED = "#5b6875"
-RING = 13
+TEXT_COLOUR = "#1f2933"
+MUTED_COLOUR = "#5b6875"
+RING_RADIUS = 13
 """The radius of the ring around the mark where a property is violated."""
 
 
@@ -26,13 +26,13 @@ class Role:
     """The length of the arrowhead, minus the line width."""
 
 
-ORDINARY = Role("plain", MUTED, 1.5, "")
+ORDINARY = Role("plain", MUTED_COLOUR, 1.5, "")
 OFFENDER = Role("offender", "#c2410c", 3.2, "")
-EARLIER = Role("earlier", "#0369a1", 3.2, "9 4")
+OVERTAKEN = Role("earlier", "#0369a1", 3.2, "9 4")
 SIGNAL = Role("signal", "#6d4fa3", 1.0, "5 3", 5)
-ABOUT_ONE_COPY = ("CausalOrder", "Delivery", "NoNeedlessDelay")
+SINGLE_COPY_PROPERTIES = ("CausalOrder", "Delivery", "NoNeedlessDelay")
 """For these properties only the copies to the violating process are highlighted; for others, all copies."""
-ROLES = (ORDINARY, OFFENDER, EARLIER, SIGNAL)
+ROLES = (ORDINARY, OFFENDER, OVERTAKEN, SIGNAL)
 
 
 def role_of(trace: Trace, message: MessageId | None, to: int) -> Role:
@@ -40,14 +40,14 @@ def role_of(trace: Trace, message: MessageId | None, to: int) -> Role:
     violation = trace.violation
     if message is None:
         return SIGNAL
-    if violation is None or (violation.property in ABOUT_ONE_COPY and violation.process not in (None, to)):
+    if violation is None or (violation.property in SINGLE_COPY_PROPERTIES and violation.process not in (None, to)):
         return ORDINARY
     if message == violation.message:
         return OFFENDER
-    return EARLIER if message == violation.before else ORDINARY
+    return OVERTAKEN if message == violation.before else ORDINARY
 
 
-def ringed(trace: Trace) -> tuple[int, int] | None:
+def violation_position(trace: Trace) -> tuple[int, int] | None:
     """Return the step, from 0, and the process at which to mark the violation. Return None for a lasso, or if the
     process took no part in the violating step."""
     if trace.violation is None or not trace.steps or trace.loop is not None:
@@ -59,7 +59,7 @@ def ringed(trace: Trace) -> tuple[int, int] | None:
     return (last, process) if process in processes else None
 
 
-def patterns() -> list[str]:
+def hatch_patterns() -> list[str]:
     """Return the SVG patterns of bars for each role: slanted for waiting packets, horizontal for held messages."""
     return [
         element(

@@ -6,20 +6,20 @@ state and event; the kernels compute the successors of state vectors and remove 
 """
 
 from ..progress import Progress
-from .copies import InTransit, copies_in_transit
-from .decoding import GlobalState, WholeState
-from .explore import all_states, explore, labelled_transitions, whole_states
+from .copies import PacketCounts, collect_packets
+from .decoding import FullState, GlobalState
+from .explore import explore, iter_full_states, iter_states, iter_transitions
 from .limits import Limits
 
 __all__ = [
+    "FullState",
     "GlobalState",
-    "InTransit",
     "Limits",
+    "PacketCounts",
     "Progress",
-    "WholeState",
-    "all_states",
-    "copies_in_transit",
+    "collect_packets",
     "explore",
-    "labelled_transitions",
-    "whole_states",
+    "iter_full_states",
+    "iter_states",
+    "iter_transitions",
 ]

@@ -17,52 +17,52 @@ from typing import Any
 
 import numpy as np
 
-from ..portable import processors
-from .native import Kept, Kernel, taken_apart
-from .origins import name_of
-from .packaged import FILE, Packaged, packaged
+from ..portable import cpu_count
+from .native import CompiledKernel, Kernel, marshal_arguments
+from .origins import build_symbol_name
+from .packaged import KERNELS_FILE, PrebuiltKernel, read_prebuilt
 
-BYTES_A_SECOND = 5_000
+BYTES_PER_SECOND = 5_000
 """Bytes of native code that one processor compiles in a second."""
 
-START = 2
+STARTUP_SECONDS = 2
 """Seconds needed to import the compiler."""
 
 IN_HELPER = "PRECEDE_KERNEL_HELPER"
 """Set in the environment of the compiling subprocesses, which must not start further ones."""
 
-Lookup = Callable[[Kernel, str], Kept | None]
+Lookup = Callable[[Kernel, str], CompiledKernel | None]
 """Returns the existing native code of a kernel, given the name of that code."""
 
-Task = tuple[str, list[Any]]
+CompileTask = tuple[str, list[Any]]
 """A kernel's qualified name, and its argument types as strings."""
 
 
-def needed_with(kernel: Kernel, lookup: Lookup) -> list[Packaged]:
+def needed_with(kernel: Kernel, lookup: Lookup) -> list[PrebuiltKernel]:
     """Return the kernels that share a build workload with this one and have no current native code."""
     if IN_HELPER in os.environ:
         return []
-    files = Path(__file__).parents[1].rglob(FILE)
-    listed = [each for file in files for each in packaged(file.parent).values()]
-    occasions = {each.occasion for each in listed if each.kernel == kernel.name}
-    return [each for each in listed if each.occasion in occasions and _is_missing(each, lookup)]
+    files = Path(__file__).parents[1].rglob(KERNELS_FILE)
+    listed = [each for file in files for each in read_prebuilt(file.parent).values()]
+    occasions = {each.workload for each in listed if each.kernel == kernel.name}
+    return [each for each in listed if each.workload in occasions and _needs_compiling(each, lookup)]
 
 
-def seconds_for(kernels: Sequence[Packaged]) -> int:
+def seconds_for(kernels: Sequence[PrebuiltKernel]) -> int:
     """Estimate the seconds needed to compile these kernels."""
-    sizes = [len(each.kept.code) for each in kernels]
-    return START + round(max(sum(sizes) / processors(), *sizes, 0) / BYTES_A_SECOND)
+    sizes = [len(each.compiled.code) for each in kernels]
+    return STARTUP_SECONDS + round(max(sum(sizes) / cpu_count(), *sizes, 0) / BYTES_PER_SECOND)
 
 
-def compile_ahead(kernels: Sequence[Packaged]) -> None:
+def compile_ahead(kernels: Sequence[PrebuiltKernel]) -> None:
     """Compile these kernels into the cache folder. A kernel that fails here is compiled at its first call."""
-    shares: list[list[Task]] = [[] for _ in range(processors())]
-    sizes = [0] * len(shares)
-    for each in sorted(kernels, key=lambda each: -len(each.kept.code)):
+    batches: list[list[CompileTask]] = [[] for _ in range(cpu_count())]
+    sizes = [0] * len(batches)
+    for each in sorted(kernels, key=lambda each: -len(each.compiled.code)):
         least = sizes.index(min(sizes))
-        sizes[least] += len(each.kept.code)
-        shares[least].append((each.kernel, each.kinds))
-    running = [_started(share) for share in shares if share]
+        sizes[least] += len(each.compiled.code)
+        batches[least].append((each.kernel, each.argument_types))
+    running = [_start_compiler_process(share) for share in batches if share]
     try:
         for process in running:
             process.wait()
@@ -72,9 +72,9 @@ def compile_ahead(kernels: Sequence[Packaged]) -> None:
             process.wait()
 
 
-def _started(share: list[Task]) -> subprocess.Popen[bytes]:
+def _start_compiler_process(batch: list[CompileTask]) -> subprocess.Popen[bytes]:
     with TemporaryFile() as tasks:
-        tasks.write(json.dumps(share).encode())
+        tasks.write(json.dumps(batch).encode())
         tasks.seek(0)
         return subprocess.Popen(
             [sys.executable, "-m", __name__], stdin=tasks, stdout=subprocess.DEVNULL,
@@ -82,36 +82,38 @@ def _started(share: list[Task]) -> subprocess.Popen[bytes]:
         )  # fmt: skip
 
 
-def _is_missing(listed: Packaged, lookup: Lookup) -> bool:
-    found = _current(listed.kernel, listed.kinds)
+def _needs_compiling(listed: PrebuiltKernel, lookup: Lookup) -> bool:
+    found = _resolve_kernel(listed.kernel, listed.argument_types)
     if found is None:
         return False
     kernel, arguments = found
-    return lookup(kernel, name_of(kernel, taken_apart(arguments)[0])) is None
+    return lookup(kernel, build_symbol_name(kernel, marshal_arguments(arguments)[0])) is None
 
 
-def _current(name: str, kinds: list[Any]) -> tuple[Kernel, tuple[Any, ...]] | None:
+def _resolve_kernel(name: str, argument_types: list[Any]) -> tuple[Kernel, tuple[Any, ...]] | None:
     """Return the named kernel with example arguments; None if the sources no longer match the name or types."""
     module, _, function = name.rpartition(".")
     try:
-        kernel, arguments = getattr(import_module(module), function), arguments_of(kinds)
+        kernel, arguments = getattr(import_module(module), function), build_example_arguments(argument_types)
     except (ImportError, AttributeError, TypeError):
         return None
     return (kernel, arguments) if isinstance(kernel, Kernel) else None
 
 
-def arguments_of(kinds: list[Any]) -> tuple[Any, ...]:
+def build_example_arguments(argument_types: list[Any]) -> tuple[Any, ...]:
     """Build example arguments for the types that `serialize_types` wrote.
 
     Raises ImportError, AttributeError or TypeError if a class has since moved or changed.
     """
-    left = iter([_class_of(kind) if isinstance(kind, str) and ":" in kind else kind for kind in kinds])
-    shape = _shape(next(left), left)
-    arguments: tuple[Any, ...] = _filled(shape, left)
+    remaining = iter(
+        [_import_class(kind) if isinstance(kind, str) and ":" in kind else kind for kind in argument_types]
+    )
+    shape = _parse_nesting(next(remaining), remaining)
+    arguments: tuple[Any, ...] = _build_example(shape, remaining)
     return arguments
 
 
-def _class_of(text: str) -> Any:
+def _import_class(text: str) -> Any:
     module, _, name = text.partition(":")
     found: Any = import_module(module)
     for part in name.split("."):
@@ -119,21 +121,23 @@ def _class_of(text: str) -> Any:
     return found
 
 
-def _shape(kind: Any, left: Iterator[Any]) -> Any:
+def _parse_nesting(kind: Any, remaining: Iterator[Any]) -> Any:
     """Parse the nesting of one argument: None for an array or a number, else the tuple's class and its parts."""
-    return None if kind is None else (kind, [_shape(next(left), left) for _ in range(next(left))])
+    return (
+        None if kind is None else (kind, [_parse_nesting(next(remaining), remaining) for _ in range(next(remaining))])
+    )
 
 
-def _filled(shape: Any, left: Iterator[Any]) -> Any:
+def _build_example(shape: Any, remaining: Iterator[Any]) -> Any:
     """Build an example value with this nesting: an array, a number, or a tuple of such values."""
     if shape is None:
-        kind = next(left)
-        return np.zeros((1,) * next(left), kind) if isinstance(kind, str) else kind(0)
-    values = [_filled(part, left) for part in shape[1]]
+        kind = next(remaining)
+        return np.zeros((1,) * next(remaining), kind) if isinstance(kind, str) else kind(0)
+    values = [_build_example(part, remaining) for part in shape[1]]
     return tuple(values) if shape[0] is tuple else shape[0](*values)
 
 
 if __name__ == "__main__":
     for task in json.load(sys.stdin):
-        if found := _current(*task):
+        if found := _resolve_kernel(*task):
             found[0].prepare(found[1])

@@ -17,15 +17,15 @@ from numpy.typing import NDArray
 from .compiled import kernel
 
 Array = NDArray[Any]
-FULL = 0.6
+MAX_LOAD = 0.6
 
-NO_COLUMNS = ("table", "kinds", "weight", "size")
+NON_COLUMN_FIELDS = ("table", "kinds", "weight", "size")
 """The fields of a table that do not have one element for each entry."""
 
-MOVED_FROM = 1 << 20
+REALLOCATE_ABOVE = 1 << 20
 """Larger tables grow by moving to new arrays. Those get huge pages, and take no memory until they are written."""
 
-DOWN = 0
+CRASHED_ID = 0
 """The number of the model state that stands for a crashed process."""
 
 
@@ -79,7 +79,7 @@ class Sends(NamedTuple):
     size: Array
 
 
-class Held(NamedTuple):
+class HeldLists(NamedTuple):
     """Messages received and not delivered, as lists with the youngest event first. Entry 0 is the empty list."""
 
     event: Array
@@ -89,7 +89,7 @@ class Held(NamedTuple):
     size: Array
 
 
-class Locals(NamedTuple):
+class LocalStates(NamedTuple):
     """Local states: a model state with a past, the messages held, and how many were sent before the last restart."""
 
     model: Array
@@ -140,7 +140,7 @@ class Pool(NamedTuple):
     size: Array
 
 
-class Map(NamedTuple):
+class IntMap(NamedTuple):
     """An exact map from 64-bit keys (never 0) to 32-bit values."""
 
     keys: Array
@@ -148,7 +148,7 @@ class Map(NamedTuple):
     size: Array
 
 
-class Joints(NamedTuple):
+class JointStates(NamedTuple):
     """Combinations of the local states of all processes, each with its first joint step or NONE."""
 
     locals: Array  # (n)
@@ -167,7 +167,7 @@ class JointSteps(NamedTuple):
     size: Array
 
 
-class Answers(NamedTuple):
+class CallResults(NamedTuple):
     """The steps that model calls returned, one entry for each alternative: the new model state, and slices of the pools
     of transmitted copies and of delivered messages."""
 
@@ -192,7 +192,7 @@ class Messages(NamedTuple):
     size: Array
 
 
-class Facts(NamedTuple):
+class FactMasks(NamedTuple):
     """The assertions "d must still get M" of each model state or copy, as one mask of messages for each destination d.
 
     `strange` is set if an assertion mentions a message or a process outside the bounds.
@@ -203,7 +203,7 @@ class Facts(NamedTuple):
     size: Array
 
 
-class Rows(NamedTuple):
+class StateStore(NamedTuple):
     """Visited state vectors (see `state_vectors`), each with the parent and the action that first reached it."""
 
     row: Array
@@ -213,71 +213,71 @@ class Rows(NamedTuple):
     size: Array
 
 
-def new_table(capacity: int, dtype: Any = np.int32) -> Array:
+def new_hash_index(capacity: int, dtype: Any = np.int32) -> Array:
     """Return an empty open-addressing hash index for `capacity` entries."""
     length = 64
-    while length * FULL < capacity:
+    while length * MAX_LOAD < capacity:
         length *= 2
     return np.zeros(length, dtype)
 
 
-def reserve(bundle: Any, extra: int) -> None:
+def reserve(struct: Any, extra: int) -> None:
     """Reserve capacity for `extra` more entries. Resizes the arrays in place to save memory."""
-    needed = int(bundle.size[0]) + extra
-    for name, array in zip(bundle._fields, bundle, strict=True):
-        if name in NO_COLUMNS or len(array) >= needed:
+    needed = int(struct.size[0]) + extra
+    for name, array in zip(struct._fields, struct, strict=True):
+        if name in NON_COLUMN_FIELDS or len(array) >= needed:
             continue
         length = max(needed, len(array) + len(array) // 2)
         array.resize((length, *array.shape[1:]), refcheck=False)
 
 
-def append(bundle: Any, *columns: Array) -> None:
+def append(struct: Any, *columns: Array) -> None:
     """Append entries, given as one column for each array, to a table without a hash index."""
-    size, extra = int(bundle.size[0]), len(columns[0])
-    reserve(bundle, extra)
-    for array, column in zip(bundle[:-1], columns, strict=True):
+    size, extra = int(struct.size[0]), len(columns[0])
+    reserve(struct, extra)
+    for array, column in zip(struct[:-1], columns, strict=True):
         array[size : size + extra] = column
-    bundle.size[0] += extra
+    struct.size[0] += extra
 
 
-def reserve_hashed(bundle: Any, extra: int) -> Any:
+def reserve_hashed(struct: Any, extra: int) -> Any:
     """Like `reserve`, for a table with a hash index. Return the table that replaces it."""
-    needed = int(bundle.size[0]) + extra
-    if needed <= len(bundle.table) * FULL:
-        reserve(bundle, extra)
-        return bundle
-    table = new_table(needed)
-    if needed > MOVED_FROM:
-        bundle = _moved(bundle, int(len(table) * FULL) + 1)
-    reserve(bundle, extra)
-    refill(table, bundle.hash, int(bundle.size[0]))
-    if not isinstance(bundle, Sends) or bundle.weight[0] == 0:  # full pasts need no representatives
-        return bundle._replace(table=table)
-    kinds = new_table(needed)
-    refill_kinds(kinds, bundle.kind_hash, bundle.known_as, int(bundle.size[0]))
-    return bundle._replace(table=table, kinds=kinds)
+    needed = int(struct.size[0]) + extra
+    if needed <= len(struct.table) * MAX_LOAD:
+        reserve(struct, extra)
+        return struct
+    table = new_hash_index(needed)
+    if needed > REALLOCATE_ABOVE:
+        struct = _reallocate(struct, int(len(table) * MAX_LOAD) + 1)
+    reserve(struct, extra)
+    rehash(table, struct.hash, int(struct.size[0]))
+    if not isinstance(struct, Sends) or struct.weight[0] == 0:  # full pasts need no representatives
+        return struct._replace(table=table)
+    kinds = new_hash_index(needed)
+    rehash_representatives(kinds, struct.kind_hash, struct.known_as, int(struct.size[0]))
+    return struct._replace(table=table, kinds=kinds)
 
 
-def _moved(bundle: Any, length: int) -> Any:
+def _reallocate(struct: Any, length: int) -> Any:
     """Move the table to new arrays of `length` entries, freeing each old array as soon as it is copied."""
-    size, columns = int(bundle.size[0]), {}
-    for name, array in zip(bundle._fields, bundle, strict=True):
-        if name not in NO_COLUMNS:
+    size, columns = int(struct.size[0]), {}
+    for name, array in zip(struct._fields, struct, strict=True):
+        if name not in NON_COLUMN_FIELDS:
             columns[name] = np.zeros((length, *array.shape[1:]), array.dtype)
             columns[name][:size] = array[:size]
             array.resize((0, *array.shape[1:]), refcheck=False)
-    return bundle._replace(**columns)
+    return struct._replace(**columns)
 
 
-def reserve_map(bundle: Map, extra: int) -> Map:
+def reserve_map(struct: IntMap, extra: int) -> IntMap:
     """Return the map with capacity for `extra` more keys."""
-    needed = int(bundle.size[0]) + extra
-    if needed <= len(bundle.keys) * FULL:
-        return bundle
-    keys = new_table(needed, np.uint64)
+    needed = int(struct.size[0]) + extra
+    if needed <= len(struct.keys) * MAX_LOAD:
+        return struct
+    keys = new_hash_index(needed, np.uint64)
     values = np.zeros(len(keys), np.int32)
-    refill_map(keys, values, bundle.keys, bundle.values)
-    return Map(keys, values, bundle.size)
+    rehash_map(keys, values, struct.keys, struct.values)
+    return IntMap(keys, values, struct.size)
 
 
 @kernel
@@ -290,46 +290,46 @@ def mix(hash, value):  # type: ignore[no-untyped-def]
 
 
 @kernel
-def refill(table, hashes, size):  # type: ignore[no-untyped-def]
+def rehash(table, hashes, size):  # type: ignore[no-untyped-def]
     """Insert all entries into an empty hash index."""
     mask = np.uint64(len(table) - 1)
     for entry in range(size):
-        place = hashes[entry] & mask
-        while table[place] != 0:
-            place = (place + np.uint64(1)) & mask
-        table[place] = entry + 1
+        slot = hashes[entry] & mask
+        while table[slot] != 0:
+            slot = (slot + np.uint64(1)) & mask
+        table[slot] = entry + 1
 
 
 @kernel
-def place_of(keys, key):  # type: ignore[no-untyped-def]
+def find_slot(keys, key):  # type: ignore[no-untyped-def]
     """Return the slot that holds `key`, or the free slot where it belongs."""
     mask = np.uint64(len(keys) - 1)
-    place = mix(np.uint64(0), key) & mask
-    while keys[place] != np.uint64(0) and keys[place] != key:
-        place = (place + np.uint64(1)) & mask
-    return place
+    slot = mix(np.uint64(0), key) & mask
+    while keys[slot] != np.uint64(0) and keys[slot] != key:
+        slot = (slot + np.uint64(1)) & mask
+    return slot
 
 
 @kernel
-def refill_kinds(table, hashes, known_as, size):  # type: ignore[no-untyped-def]
+def rehash_representatives(table, hashes, known_as, size):  # type: ignore[no-untyped-def]
     """Insert the send events that are their own representatives into an empty hash index."""
     mask = np.uint64(len(table) - 1)
     for entry in range(1, size):
         if known_as[entry] == entry:
-            place = hashes[entry] & mask
-            while table[place] != 0:
-                place = (place + np.uint64(1)) & mask
-            table[place] = entry + 1
+            slot = hashes[entry] & mask
+            while table[slot] != 0:
+                slot = (slot + np.uint64(1)) & mask
+            table[slot] = entry + 1
 
 
 @kernel
-def refill_map(keys, values, old_keys, old_values):  # type: ignore[no-untyped-def]
+def rehash_map(keys, values, old_keys, old_values):  # type: ignore[no-untyped-def]
     """Insert all keys of an old map into an empty one."""
     for old in range(len(old_keys)):
         if old_keys[old] != np.uint64(0):
-            place = place_of(keys, old_keys[old])
-            keys[place] = old_keys[old]
-            values[place] = old_values[old]
+            slot = find_slot(keys, old_keys[old])
+            keys[slot] = old_keys[old]
+            values[slot] = old_values[old]
 
 
 @kernel

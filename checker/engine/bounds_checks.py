@@ -15,7 +15,7 @@ import numba
 from numba.extending import overload, register_jitable
 
 from ..clock import pause_time_limit
-from .native import Choice, Kernel, flat, prefetch, taken_apart
+from .native import Kernel, KernelDispatch, flat, marshal_arguments, prefetch
 
 OPTIONS: dict[str, Any] = {"boundscheck": True, "nogil": True, "error_model": "numpy"}
 
@@ -25,7 +25,7 @@ class CheckedKernel(Kernel):
 
     def __call__(self, *arguments: Any) -> Any:
         """Call the kernel. Raises IndexError for an index out of range, and TypeError as `Kernel` does."""
-        taken_apart(arguments)  # refuse the arguments that the loader refuses
+        marshal_arguments(arguments)  # refuse the arguments that the loader refuses
         dispatcher, signature = _jit(self), tuple(map(numba.typeof, arguments))
         if signature not in dispatcher.signatures:
             with pause_time_limit("the compilation of a kernel"):
@@ -60,14 +60,14 @@ def _rebind(function: Any) -> FunctionType:
             value = _callee(_skip_prefetch)
         elif isinstance(value, Kernel) or value is flat:
             value = _callee(value)
-        elif isinstance(value, Choice):
+        elif isinstance(value, KernelDispatch):
             value = _overload_choice(value)
         namespace[name] = value
     return FunctionType(function.__code__, namespace, function.__name__, function.__defaults__, function.__closure__)
 
 
 @cache
-def _overload_choice(choice: Choice) -> Callable[..., Any]:
+def _overload_choice(choice: KernelDispatch) -> Callable[..., Any]:
     """Return a function that Numba resolves to the kernel for the class of its first argument."""
 
     def stub(*arguments: Any) -> Any:

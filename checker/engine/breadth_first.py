@@ -19,15 +19,15 @@ from contextlib import closing
 import numpy as np
 
 from ..result import Schedule
-from .arrays import Array, Rows
-from .early_calls import EarlyCalls, suits_early_calls
-from .search import CycleFinder, Hit, Search, widened
-from .successors import expand_rows
-from .two_threads import TwoThreads
-from .visited import enter_half, half_of
+from .arrays import Array, StateStore
+from .early_calls import CallPrefetcher, should_prefetch_calls
+from .search import CycleFinder, Search, ViolationSite, pad_states
+from .successors import expand_states
+from .two_threads import ThreadPair
+from .visited import half_of, insert_half
 
 
-class BreadthFirst(Search):
+class BreadthFirstSearch(Search):
     """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h.
 
     `level` holds the halves being expanded and `next_level` those being filled. If the state graph is not graded they
@@ -43,39 +43,39 @@ class BreadthFirst(Search):
         """Yield the state vectors of each level, in two halves, until the search ends or is stopped."""
         self.parents: list[list[tuple[Array, Array]]] = []
         self.begin = [0, 0]
-        self.workers = (self.new_worker(1), self.new_worker(1))
-        self.level = [self.new_rows(0), self.new_rows(0)]
-        self.level[self.first_half()] = self.first_rows()
-        with closing(TwoThreads(self.space.helping.is_busy)) as self.threads:
+        self.workers = (self.new_buffers(1), self.new_buffers(1))
+        self.level = [self.new_store(0), self.new_store(0)]
+        self.level[self.initial_half()] = self.new_initial_store()
+        with closing(ThreadPair(self.space.caller.is_busy)) as self.threads:
             while True:
-                self._set_parents_aside()
+                self._archive_parents()
                 yield [half.row[begin : half.size[0]] for half, begin in zip(self.level, self.begin, strict=True)]
-                if self.decided:
+                if self.is_decided:
                     return
-                numbers = self._numbers()
+                numbers = self._frontier()
                 ends = [int(half.size[0]) for half in self.level]
                 is_whole = False
                 try:
-                    is_whole = self._expand(numbers)
+                    is_whole = self._expand_level(numbers)
                 finally:
-                    if not is_whole and size_of(self.following) > (0 if self.space.graded else sum(ends)):
+                    if not is_whole and count_states(self.next_level) > (0 if self.space.graded else sum(ends)):
                         self.depth += 1  # the next level was begun
                 if not is_whole:
                     return
                 if self.space.graded:
-                    self.level = self.following
+                    self.level = self.next_level
                 else:
                     self.begin = ends
-                if size_of(self.level) == sum(self.begin):
+                if count_states(self.level) == sum(self.begin):
                     self.complete = True
                     return
                 self.depth += 1
 
-    def first_half(self) -> int:
+    def initial_half(self) -> int:
         """Return the half to which the initial state belongs."""
         return int(half_of(self.initial, self.space.system.head))
 
-    def _numbers(self) -> Array:
+    def _frontier(self) -> Array:
         """Return the numbers of the states of the current level."""
         return np.concatenate(
             [
@@ -84,7 +84,7 @@ class BreadthFirst(Search):
             ]
         )
 
-    def _set_parents_aside(self) -> None:
+    def _archive_parents(self) -> None:
         """In a graded search, move the level's parents and actions to `parents`, and free its hash table."""
         if not self.space.graded:
             return
@@ -97,92 +97,92 @@ class BreadthFirst(Search):
             self.level[number] = half._replace(parent=nothing, action=nothing, table=np.zeros(0, np.uint64))
         self.parents.append(parents)
 
-    def _expand(self, numbers: Array) -> bool:
+    def _expand_level(self, numbers: Array) -> bool:
         """Fill the next level; return False if the search was stopped."""
         if self.space.graded:
-            self.following = [self._next_half(len(numbers)) for _ in self.level]
+            self.next_level = [self._allocate_half(len(numbers)) for _ in self.level]
             before = self.states
         else:
-            self.following = self.level
+            self.next_level = self.level
             before = 0
-        self._place, self._before = 0, before
-        if not suits_early_calls(self, len(numbers)):
+        self._position, self._states_before = 0, before
+        if not should_prefetch_calls(self, len(numbers)):
             return self._expand_until(numbers, len(numbers))
-        early = EarlyCalls(self, self.level, numbers)
-        while self._place < len(numbers):
+        early = CallPrefetcher(self, self.level, numbers)
+        while self._position < len(numbers):
             self.threads.close()
-            if not early.ask_next(lambda answered: self._expand_until(numbers, answered)):
+            if not early.fetch_next_batch(lambda answered: self._expand_until(numbers, answered)):
                 return False
         return True
 
-    def _next_half(self, rows: int) -> Rows:
+    def _allocate_half(self, rows: int) -> StateStore:
         """Allocate one half of the next level. `rows` counts the current level; growth seldom accelerates."""
         earlier = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
         most = int(rows * min(rows / earlier, 3)) // 2
-        return self.new_rows(most * 3 // 4, spare=most // 4 + min(rows, self.block) * 4)
+        return self.new_store(most * 3 // 4, spare=most // 4 + min(rows, self.block) * 4)
 
     def _expand_until(self, numbers: Array, limit: int) -> bool:
         """Expand the next blocks of the level that lie within `numbers[:limit]`; return False if stopped."""
-        while self._place < (end := min(self._place + self.block_size(self.states), len(numbers))) <= limit:
-            waiting = block = numbers[self._place : end]
+        while self._position < (end := min(self._position + self.block_size(self.states), len(numbers))) <= limit:
+            waiting = block = numbers[self._position : end]
             while len(waiting):
                 self._expand_block(waiting)
                 waiting = np.concatenate([w.missing.rows[: w.missing.row_count[0]] for w in self.workers])
-                self.states = self._before + size_of(self.following)
-                if len(waiting) and not all([self.fill_in(worker.missing) for worker in self.workers]):
+                self.states = self._states_before + count_states(self.next_level)
+                if len(waiting) and not all([self.compute_missing(worker.missing) for worker in self.workers]):
                     return False
-            if self.judge.across.items:
-                self._judge_block(block)
-            self._place = end
-            frontier = len(numbers) - end + self.states - self._before
-            if self.watch.must_stop(self.states, self.transitions, frontier, self.depth) or self.decided:
+            if self.monitor.global_monitor.items:
+                self._check_block(block)
+            self._position = end
+            frontier = len(numbers) - end + self.states - self._states_before
+            if self.watch.must_stop(self.states, self.transitions, frontier, self.depth) or self.is_decided:
                 return False
         return True
 
-    def _judge_block(self, numbers: Array) -> None:
+    def _check_block(self, numbers: Array) -> None:
         """Check the global properties on these states of the level."""
         halves = [numbers[numbers & 1 == half] for half in (0, 1)]
         rows = np.concatenate([half.row[own >> 1] for half, own in zip(self.level, halves, strict=True)])
-        self.judge_across(rows, lambda place: Hit(self.depth, int(np.concatenate(halves)[place]), -1))
+        self.check_global(rows, lambda place: ViolationSite(self.depth, int(np.concatenate(halves)[place]), -1))
 
     def widen(self, length: int) -> None:
         """Lengthen all state vectors to hold more packets in transit."""
         super().widen(length)
         length = len(self.initial)
-        for halves in (self.level, self.following):
+        for halves in (self.level, self.next_level):
             for number, half in enumerate(halves):
-                halves[number] = half._replace(row=widened(half.row, length))
+                halves[number] = half._replace(row=pad_states(half.row, length))
 
     def _expand_block(self, numbers: Array) -> None:
         """Expand the states with these numbers into the next level, skipping those with missing local steps."""
         middle = len(numbers) // 2
         parts = (numbers[:middle], numbers[middle:])
         for worker, part in zip(self.workers, parts, strict=True):
-            self.prepare(worker, len(part))
+            self.reset_buffers(worker, len(part))
         even, odd = self.level[0].row, self.level[1].row
 
         def expand(index: int) -> None:
             part = parts[index]
-            expand_rows(even, odd, part, 0, len(part), *self.tables(self.workers[index]))
+            expand_states(even, odd, part, 0, len(part), *self.kernel_arguments(self.workers[index]))
 
-        self.threads.on_both(expand, len(numbers))
+        self.threads.run_both(expand, len(numbers))
         for worker in self.workers:
-            self.collect(worker.found, lambda _: self.depth)
+            self.collect_violations(worker.found, lambda _: self.depth)
         successors = [worker.successors for worker in self.workers]
         total = sum(int(own.size[0]) for own in successors)
         self.transitions += total
-        for number, half in enumerate(self.following):
-            self.following[number] = self.enlarge(half, total)
+        for number, half in enumerate(self.next_level):
+            self.next_level[number] = self.reserve_store(half, total)
 
         def enter(half: int) -> None:
             for own in successors:
-                enter_half(self.following[half], half, own)
+                insert_half(self.next_level[half], half, own)
 
-        self.threads.on_both(enter, len(numbers))
+        self.threads.run_both(enter, len(numbers))
 
-    def schedule_to(self, hit: Hit) -> tuple[Schedule, Array, Array]:
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
         """Return the run to a violation, and the state vectors before and after its last event."""
-        return self.run_of(self.actions_to(hit.row, hit.depth) + ([hit.action] if hit.action >= 0 else []))
+        return self.replay_actions(self.actions_to(hit.row, hit.depth) + ([hit.action] if hit.action >= 0 else []))
 
     def actions_to(self, number: int, depth: int) -> list[int]:
         """Return the actions that lead to state `number` of the level at this depth."""
@@ -200,12 +200,12 @@ class BreadthFirst(Search):
                 number = parent
         return actions[::-1]
 
-    def lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+    def search_lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
         """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
         found = None if self.space.graded else find(self, self.level, True)
         return found and (self.actions_to(found.start, -1), found.actions)
 
 
-def size_of(level: list[Rows]) -> int:
+def count_states(level: list[StateStore]) -> int:
     """Return the number of states in both halves of a level."""
     return int(level[0].size[0] + level[1].size[0])

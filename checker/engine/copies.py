@@ -14,14 +14,14 @@ from ..calls import ModelCalls
 from ..errors import ModelError
 from ..progress import Progress
 from ..stop_reason import INTERRUPTED, OUT_OF_MEMORY
-from .breadth_first import BreadthFirst
+from .breadth_first import BreadthFirstSearch
 from .decoding import Decoder
-from .limits import BrokenOff, Limits, Watch
-from .property_bits import UserJudge
+from .limits import Aborted, LimitMonitor, Limits
+from .property_bits import PropertyMonitor
 from .space import StateSpace
 
 
-class InTransit(NamedTuple):
+class PacketCounts(NamedTuple):
     """The packets and signals that a search found in transit.
 
     `counts` says for each of them with how many different causal pasts it occurs. `stopped` is the reason for an early
@@ -34,22 +34,22 @@ class InTransit(NamedTuple):
     seconds: float
 
 
-def copies_in_transit(
+def collect_packets(
     calls: ModelCalls, bounds: Bounds, limits: Limits, on_progress: Callable[[Progress], None] | None = None
-) -> InTransit:
+) -> PacketCounts:
     """Explore every run within the bounds and collect all packets in transit. Raises ModelError if the model fails."""
-    with Watch(limits, on_progress) as watch:
+    with LimitMonitor(limits, on_progress) as watch:
         try:
             space = StateSpace(calls, bounds, None, judge_facts=False)
             decoder = Decoder(space)
-            search = BreadthFirst(space, decoder, UserJudge(decoder, ()), watch, [])
-        except BrokenOff:
+            search = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [])
+        except Aborted:
             raise ModelError(f"{calls.loaded.name}: start does not return") from None
         try:
             search.run()
         except MemoryError:
             watch.reason = OUT_OF_MEMORY
-        except BrokenOff as broken:
+        except Aborted as broken:
             watch.record(broken)
         watch.finished = True
         packets = space.packets
@@ -58,4 +58,4 @@ def copies_in_transit(
         pairs = zip(copies.tolist(), numbers.tolist(), strict=True)
         counts = [(space.model.copies[copy], number) for copy, number in pairs]
         stopped = None if search.complete else watch.reason or INTERRUPTED
-        return InTransit(counts, search.states, stopped, watch.seconds)
+        return PacketCounts(counts, search.states, stopped, watch.seconds)

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import numpy as np
 
-from ..result import Judged
+from ..result import EventCounts
 from .arrays import Array
 from .compiled import kernel
 from .pasts import has_bit
 from .space import StateSpace
 
 
-def judged_in(space: StateSpace, local_states: Array) -> Judged:
+def count_events(space: StateSpace, local_states: Array) -> EventCounts:
     """Count the events in the pasts of these local states, given as numbers or as a boolean mask.
 
     A send is identified by its message and its causal past, a delivery by the send and the receiver. With light pasts
@@ -21,16 +21,16 @@ def judged_in(space: StateSpace, local_states: Array) -> Judged:
     events = int(space.sends.size[0])
     sent, delivered = np.zeros(events, np.uint8), np.zeros((events, space.processes), np.uint8)
     mark_events(past, space.pasts, space.sends, space.per_process, sent, delivered)
-    return Judged(
+    return EventCounts(
         sends=int(np.count_nonzero(sent[1:])),
         deliveries=int(np.count_nonzero(delivered)),
         steps=max(0, len(past) - space.processes),
     )
 
 
-def refuses_sends(space: StateSpace) -> bool:
+def may_have_refused_send(space: StateSpace) -> bool:
     """Return whether any call of the model so far may have refused a send; a rendezvous needs receipts too."""
-    asked = [space.send_answers, *[space.receive_answers] * (space.calls.channel_rule == "rendezvous")]
+    asked = [space.send_cache, *[space.receive_cache] * (space.calls.channel_rule == "rendezvous")]
     if space.calls.channel_rule == "rendezvous" and space.bounds.crashes:
         return True
     return any(np.any(answers.values[answers.keys != 0] < 0) for answers in asked)

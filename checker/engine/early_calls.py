@@ -10,16 +10,16 @@ from collections.abc import Callable
 
 import numpy as np
 
-from .arrays import Array, Rows, reserve_map
+from .arrays import Array, StateStore, reserve_map
 from .enabled_actions import RENDEZVOUS
-from .missing_calls import unanswered_in_rows
+from .missing_calls import list_new_receives_in_level
 from .search import Search
 
-BATCH = 2500
+PREFETCH_BATCH_SIZE = 2500
 """The most model calls in one batch. No state can be expanded during a level's first batch, so it must be small."""
 
 
-def suits_early_calls(search: Search, rows: int) -> bool:
+def should_prefetch_calls(search: Search, rows: int) -> bool:
     """Return whether to prefetch the model calls for a level with `rows` states.
 
     Only built-in models get a worker process. A rendezvous receives packets that are in no state vector, and could so
@@ -29,32 +29,32 @@ def suits_early_calls(search: Search, rows: int) -> bool:
     return rows > search.block and space.calls.loaded.built_in and space.system.channel != RENDEZVOUS
 
 
-class EarlyCalls:
+class CallPrefetcher:
     """Scans the states `numbers` of a level once, and calls the model for the receipts that they will need."""
 
-    def __init__(self, search: Search, level: list[Rows], numbers: Array) -> None:
+    def __init__(self, search: Search, level: list[StateStore], numbers: Array) -> None:
         self._search = search
         self._level = level
         self._numbers = numbers
-        self._answered = 0
+        self._ready = 0
 
-    def ask_next(self, expand: Callable[[int], bool]) -> bool:
+    def fetch_next_batch(self, expand: Callable[[int], bool]) -> bool:
         """Make the next batch of calls, and meanwhile call `expand` with the number of states whose calls are done.
 
         Returns False if `expand` does, or if the search was interrupted.
         """
         space = self._search.space
         even, odd = (half.row for half in self._level)
-        wanted = np.zeros((BATCH + even.shape[1], 2), np.int32)
-        space.receive_answers = reserve_map(space.receive_answers, len(wanted))
-        found, read = unanswered_in_rows(
-            even, odd, self._numbers[self._answered :], space.system.head, space.locals, space.packets,
-            space.receive_answers, wanted,
+        wanted = np.zeros((PREFETCH_BATCH_SIZE + even.shape[1], 2), np.int32)
+        space.receive_cache = reserve_map(space.receive_cache, len(wanted))
+        found, read = list_new_receives_in_level(
+            even, odd, self._numbers[self._ready :], space.system.head, space.locals, space.packets,
+            space.receive_cache, wanted,
         )  # fmt: skip
         del even, odd  # `expand` may replace them by longer state vectors
         goes_on: list[bool] = []
-        is_done = space.ask_copies(
-            wanted[:found], self._search.watch.interrupted, lambda: goes_on.append(expand(self._answered))
+        is_done = space.call_receives_by_copy(
+            wanted[:found], self._search.watch.is_interrupted, lambda: goes_on.append(expand(self._ready))
         )
-        self._answered += read
+        self._ready += read
         return is_done and all(goes_on)

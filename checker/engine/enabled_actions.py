@@ -11,9 +11,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from .arrays import DOWN, Array, mix, pair_key, place_of
+from .arrays import CRASHED_ID, Array, find_slot, mix, pair_key
 from .compiled import inlined, kernel, prefetch
-from .interning import joint_of
+from .interning import find_joint
 from .local_steps import UNKNOWN
 
 UNORDERED = 0
@@ -23,7 +23,7 @@ RENDEZVOUS = 3
 UNKNOWN_STEP = -9
 
 
-class System(NamedTuple):
+class SystemConfig(NamedTuple):
     """Bounds and channel rules, as numbers for the kernels.
 
     `queued`: channels keep packets in order. `width`: the largest number of destination sets of any process. `head`:
@@ -46,7 +46,7 @@ class System(NamedTuple):
     has_joint: bool
 
 
-class Script(NamedTuple):
+class ScenarioMasks(NamedTuple):
     """A scripted scenario as masks; `on` is empty when there is none.
 
     `choice` (n, s): the destination set of each process's sends, -1 beyond its last; `after` (n, s, w): what the sender
@@ -60,7 +60,7 @@ class Script(NamedTuple):
     arrived: Array
 
 
-class Missing(NamedTuple):
+class MissingSteps(NamedTuple):
     """Local steps that a kernel needed but that are not computed yet. The lists may contain duplicates.
 
     - `pairs`: (local state, packet) pairs whose receipt is missing.
@@ -89,7 +89,7 @@ def look_up_receive(local, packet, known_steps, missing):
 
     If it is not computed yet, list it in `missing` and return UNKNOWN_STEP.
     """
-    place = place_of(known_steps.keys, pair_key(local, packet))
+    place = find_slot(known_steps.keys, pair_key(local, packet))
     if known_steps.keys[place] != np.uint64(0):
         return known_steps.values[place]
     missing.pairs[missing.pair_count[0], 0] = local
@@ -105,7 +105,7 @@ def look_up_receives(row, count, system, packets, known_steps, missing, status):
     for index in range(count):
         packet = row[system.head + index]
         local = row[packets.to[packet]]
-        place = place_of(known_steps.keys, pair_key(local, packet))
+        place = find_slot(known_steps.keys, pair_key(local, packet))
         if known_steps.keys[place] != np.uint64(0):
             status[index] = known_steps.values[place]
         else:
@@ -163,7 +163,7 @@ def look_up_others(row, system, locals, joints, missing):
                 missing.other_count[0] += 1
                 complete = False
     if system.has_joint:
-        joint = joint_of(joints, row, system.processes)
+        joint = find_joint(joints, row, system.processes)
         if joint < 0 or joints.first[joint] == UNKNOWN:
             for process in range(system.processes):
                 missing.joints[missing.joint_count[0], process] = row[process]
@@ -197,13 +197,13 @@ def select_receives(row, count, system, packets, status, allowed):
 
 
 @kernel
-def is_undelivered(row, system, pasts, locals):
+def has_undelivered(row, system, pasts, locals):
     """Return whether some message is undelivered at a destination that has not crashed."""
     for process in range(system.processes):
         past = locals.past[row[process]]
         for destination in range(system.processes):
             local = row[destination]
-            if locals.model[local] == DOWN:
+            if locals.model[local] == CRASHED_ID:
                 continue
             there = locals.past[local]
             for word in range(pasts.own.shape[1]):
@@ -213,17 +213,17 @@ def is_undelivered(row, system, pasts, locals):
 
 
 @kernel
-def can_move(row, system, locals, joints):
+def has_spontaneous_step(row, system, locals, joints):
     """Return whether an internal or a joint step is enabled."""
     if system.has_internal:
         for process in range(system.processes):
             if locals.internal[row[process]] >= 0:
                 return True
-    return system.has_joint and joints.first[joint_of(joints, row, system.processes)] >= 0
+    return system.has_joint and joints.first[find_joint(joints, row, system.processes)] >= 0
 
 
 @kernel
-def has_arrived(row, count, head, index, script, pasts, sends, held, locals, packets, allowed):
+def scenario_allows(row, count, head, index, script, pasts, sends, held, locals, packets, allowed):
     """Return whether all messages that the scenario puts before this packet are delivered, held or waiting."""
     packet = row[head + index]
     if packets.slot[packet] < 0:

@@ -10,38 +10,42 @@ import numpy as np
 
 from ..bounds import Bounds
 from ..calls import ModelCalls
-from ..coverage import settled
+from ..coverage import downgrade_vacuous
 from ..errors import ModelError, UsageError
-from ..loading.digest import named
+from ..loading.digest import model_result_fields
 from ..portable import peak_memory
 from ..progress import Progress
-from ..properties import ACROSS, UserProperty, name_of
-from ..result import PropertyResult, Result, Witness
+from ..properties import GLOBAL_PROPERTIES, UserProperty, property_name
+from ..result import Counterexample, PropertyResult, Result
 from ..run import Run
-from ..run.explanations import explain_lasso, taken_and_explained
+from ..run.explanations import explain_lasso, replay_and_explain
 from ..scenario import Scenario
 from ..stop_reason import OUT_OF_MEMORY
 from .arrays import Array
-from .breadth_first import BreadthFirst
+from .breadth_first import BreadthFirstSearch
 from .compiled import compilation_notes
-from .covered import judged_in, refuses_sends
-from .decoding import Decoder, GlobalState, WholeState
-from .depth_first import DepthFirst
+from .covered import count_events, may_have_refused_send
+from .decoding import Decoder, FullState, GlobalState
+from .depth_first import DepthFirstSearch
 from .fair_cycles import find_lasso
-from .hash_compaction import CYCLES, Compacted
-from .limits import BrokenOff, Limits, Watch
+from .hash_compaction import CYCLES_NOT_SEARCHED, HashCompactionSearch
+from .limits import Aborted, LimitMonitor, Limits
 from .livelocks import find_livelock
-from .local_verdicts import STUCK
-from .process_symmetry import Orbits
-from .property_bits import MINIMALITY_PARTS, UserJudge, bits_of
+from .local_verdicts import DEADLOCK
+from .process_symmetry import SymmetrySearch
+from .property_bits import MINIMALITY_PARTS, PropertyMonitor, assign_bits
 from .random_walks import RandomWalks
 from .search import CycleFinder, Search
 from .space import StateSpace
-from .witnesses import explain, show, undelivered
+from .witnesses import explain_violation, find_undelivered, format_message_id
 
-SEARCHES: dict[str, type[Search]] = {"bfs": BreadthFirst, "dfs": DepthFirst, "random": RandomWalks}
-KEEPS: dict[str, type[Search] | None] = {"rows": None, "fingerprints": Compacted, "orbits": Orbits}
-OMISSION = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
+SEARCHES: dict[str, type[Search]] = {"bfs": BreadthFirstSearch, "dfs": DepthFirstSearch, "random": RandomWalks}
+SEARCH_BY_STORAGE: dict[str, type[Search] | None] = {
+    "rows": None,
+    "fingerprints": HashCompactionSearch,
+    "orbits": SymmetrySearch,
+}
+OMISSION_NOTE = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
 MINIMALITY_NEEDS_FACTS = "the model states no facts, so its information cannot be compared with what is required"
 
 
@@ -72,63 +76,68 @@ def explore(
     if keep != "rows" and search != "bfs":
         raise UsageError(f"--search {search}: only bfs can keep {keep} instead of states")
     has_facts = calls.has_facts()
-    judged = tuple(p for p in properties if p != "Minimality" or has_facts)
-    bits = bits_of(judged)
-    with Watch(limits or Limits(), on_progress, "states") as watch:
+    checked = tuple(p for p in properties if p != "Minimality" or has_facts)
+    bits = assign_bits(checked)
+    with LimitMonitor(limits or Limits(), on_progress, "states") as watch:
         try:
-            space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in judged)
+            space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
             decoder = Decoder(space)
-            kind = KEEPS[keep] or SEARCHES[search]
-            run = kind(space, decoder, UserJudge(decoder, judged), watch, list(bits.values()))
-        except BrokenOff:
+            kind = SEARCH_BY_STORAGE[keep] or SEARCHES[search]
+            run = kind(space, decoder, PropertyMonitor(decoder, checked), watch, list(bits.values()))
+        except Aborted:
             raise ModelError(f"{calls.loaded.name}: start does not return") from None
         if isinstance(run, RandomWalks):
             run.seed, run.walks = seed, walks
         try:
-            run.judge_initial_state()
+            run.check_initial_state()
             run.run()
         except MemoryError:
             watch.reason = OUT_OF_MEMORY
-        except BrokenOff as broken:
+        except Aborted as broken:
             watch.record(broken)
         exhaustive = run.complete
-        finders = _cycle_finders(run, bits) if run.complete else {}
-        unsought = list(finders) if isinstance(run, Compacted) and run.returns else []
+        finders = _select_cycle_finders(run, bits) if run.complete else {}
+        skipped = list(finders) if isinstance(run, HashCompactionSearch) and run.returns else []
         watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
         lassos = {}
         try:
             for name, find in finders.items():
-                lassos[name] = run.lasso(find)
-        except (BrokenOff, MemoryError):
+                lassos[name] = run.search_lasso(find)
+        except (Aborted, MemoryError):
             run.complete = False
             watch.reason = (watch.reason or OUT_OF_MEMORY) + ", in the search for fair cycles"
         watch.finished = True
         stopped = None if run.complete else watch.reason or "every requested property is decided"
         results = [
-            judged_result(run, name, bits[name])
+            build_property_result(run, name, bits[name])
             if name in bits
             else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
-            for name in map(name_of, properties)
+            for name in map(property_name, properties)
         ]
-        results = [lasso_result(run, p.name, *lasso) if (lasso := lassos.get(p.name)) else p for p in results]
-        if unsought:
-            stopped = CYCLES
-            results = [PropertyResult(p.name, "incomplete") if p.name in unsought else p for p in results]
-        judged_there = judged_in(space, space.locals.reached[: int(space.locals.size[0])] != 0)
+        results = [build_lasso_result(run, p.name, *lasso) if (lasso := lassos.get(p.name)) else p for p in results]
+        if skipped:
+            stopped = CYCLES_NOT_SEARCHED
+            results = [PropertyResult(p.name, "incomplete") if p.name in skipped else p for p in results]
+        event_counts = count_events(space, space.locals.reached[: int(space.locals.size[0])] != 0)
         counted = search != "random"
         return Result(
             engine="states",
             search=search,
-            **named(calls.loaded),
+            **model_result_fields(calls.loaded),
             bounds=bounds,
-            complete=run.complete and not unsought,
+            complete=run.complete and not skipped,
             stopped=stopped,
-            properties=tuple(map(run.judge.across.qualified, settled(results, properties, judged_there, calls.model))),
+            properties=tuple(
+                map(
+                    run.monitor.global_monitor.qualify_result,
+                    downgrade_vacuous(results, properties, event_counts, calls.model),
+                )
+            ),
             distinct_states=run.states if counted else None,
             transitions=run.transitions,
             depth=run.depth,
-            local_states=int(np.sum(run.weights("locals"), dtype=np.int64)),
-            packets=int(np.sum(run.weights("packets"), dtype=np.int64)),
+            local_states=int(np.sum(run.multiplicities("locals"), dtype=np.int64)),
+            packets=int(np.sum(run.multiplicities("packets"), dtype=np.int64)),
             seconds=watch.seconds,
             peak_memory_bytes=peak_memory(),
             labels=calls.labels(),
@@ -137,27 +146,27 @@ def explore(
             symmetry="assumed" if keep == "orbits" else None,
             omission_probability=run.omission,
             shortest=search == "bfs",
-            notes=compilation_notes() + (() if run.omission is None else (OMISSION.format(run.omission),)),
-            judged=judged_there,
+            notes=compilation_notes() + (() if run.omission is None else (OMISSION_NOTE.format(run.omission),)),
+            judged=event_counts,
             exhaustive=exhaustive,
-            refuses_sends=refuses_sends(space),
+            refuses_sends=may_have_refused_send(space),
         )
 
 
-def whole_states(calls: ModelCalls, bounds: Bounds) -> Iterator[WholeState]:
+def iter_full_states(calls: ModelCalls, bounds: Bounds) -> Iterator[FullState]:
     """Like `iter_states`, for any model and any faults."""
-    return (search.decoder.whole_state(row) for search, row in _all_rows(calls, bounds))
+    return (search.decoder.decode_full_state(row) for search, row in _all_rows(calls, bounds))
 
 
-def labelled_transitions(calls: ModelCalls, bounds: Bounds) -> Iterator[tuple[WholeState, str, WholeState]]:
+def iter_transitions(calls: ModelCalls, bounds: Bounds) -> Iterator[tuple[FullState, str, FullState]]:
     """Yield every transition once: the state before, the action's name (`Decoder.action_name`), the state after."""
     for search, row in _all_rows(calls, bounds):
-        before = search.decoder.whole_state(row)
+        before = search.decoder.decode_full_state(row)
         for action, after in search.successors(row):
-            yield before, search.decoder.kind(row, action), search.decoder.whole_state(after)
+            yield before, search.decoder.kind(row, action), search.decoder.decode_full_state(after)
 
 
-def all_states(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[GlobalState]:
+def iter_states(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[GlobalState]:
     """Yield every reachable global state once, as Python values, in breadth-first order."""
     return (search.decoder.state(row) for search, row in _all_rows(calls, bounds, scenario))
 
@@ -166,74 +175,76 @@ def _all_rows(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = Non
     """Yield each reachable row with its search. Raises KeyboardInterrupt if Ctrl-C stops the search."""
     space = StateSpace(calls, bounds, scenario, judge_facts=False)
     decoder = Decoder(space)
-    with Watch(Limits(), None) as watch:
-        search = BreadthFirst(space, decoder, UserJudge(decoder, ()), watch, [])
+    with LimitMonitor(Limits(), None) as watch:
+        search = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [])
         yield from ((search, row) for level in search.levels() for rows in level for row in rows)
         if watch.reason is not None:
             raise KeyboardInterrupt
 
 
-def judged_result(run: Search, name: str, bits: int) -> PropertyResult:
+def build_property_result(run: Search, name: str, bits: int) -> PropertyResult:
     """Return the verdict on one property, with its shortest counterexample and, for Minimality, its parts."""
-    hits = sorted((hit.steps, bit) for bit, hit in run.hits.items() if bit & bits)
-    counts = _minimality_counts(run) if name == "Minimality" else {}
+    hits = sorted((hit.steps, bit) for bit, hit in run.violations.items() if bit & bits)
+    counts = _count_minimality_violations(run) if name == "Minimality" else {}
     if not hits:
         return PropertyResult(name, "holds" if run.complete else "incomplete", counts=counts)
-    witnesses = {bit: witness_of(run, bit, name) for _, bit in hits}
-    notes = [f"{part}: {witnesses[bit].explanation} ({run.hits[bit].steps} steps)"
+    witnesses = {bit: build_counterexample(run, bit, name) for _, bit in hits}
+    notes = [f"{part}: {witnesses[bit].explanation} ({run.violations[bit].steps} steps)"
              for part, bit in MINIMALITY_PARTS.items() if bit in witnesses]  # fmt: skip
     return PropertyResult(name, "violated", witnesses[hits[0][1]], counts, "; ".join(notes))
 
 
-def _cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleFinder]:
+def _select_cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleFinder]:
     """Return the cycle-finding function of each liveness property that a cycle may still violate."""
     finders: dict[str, CycleFinder] = {
         "Delivery": find_lasso,
         "Agreement": partial(find_lasso, bit=bits.get("Agreement")),
         "SendProgress": find_livelock,
     }
-    undecided = {STUCK, *run.judge.across.pending} - run.hits.keys()
+    undecided = {DEADLOCK, *run.monitor.global_monitor.pending} - run.violations.keys()
     return {name: find for name, find in finders.items() if bits.get(name) in undecided}
 
 
-def lasso_result(run: Search, name: str, prefix: list[int], cycle: list[int]) -> PropertyResult:
+def build_lasso_result(run: Search, name: str, prefix: list[int], cycle: list[int]) -> PropertyResult:
     """Return the violation of a liveness property by a run that goes round a fair cycle for ever."""
     if name == "Delivery" or (name == "Agreement" and run.space.calls.program):  # `program_verdicts` replays programs
-        return replace(never_delivered(run, prefix, cycle), name=name)
-    schedule, space = run.run_of(prefix + cycle)[0], run.space
+        return replace(build_delivery_lasso_result(run, prefix, cycle), name=name)
+    schedule, space = run.replay_actions(prefix + cycle)[0], run.space
     with space.calls.marks_apart():
         witness = explain_lasso(Run(space.calls, space.bounds, space.scenario), name, schedule, len(prefix))
     return PropertyResult(name, "violated", witness)
 
 
-def never_delivered(run: Search, prefix: list[int], cycle: list[int]) -> PropertyResult:
+def build_delivery_lasso_result(run: Search, prefix: list[int], cycle: list[int]) -> PropertyResult:
     """Return the violation of Delivery by a run that goes round a fair cycle for ever."""
-    schedule, _, after = run.run_of(prefix + cycle)
-    waiting = sorted(undelivered(run.decoder.whole_state(after)))
-    listed = ", ".join(f"{show(message)} to {to}" for to, message in waiting)
+    schedule, _, after = run.replay_actions(prefix + cycle)
+    waiting = sorted(find_undelivered(run.decoder.decode_full_state(after)))
+    listed = ", ".join(f"{format_message_id(message)} to {to}" for to, message in waiting)
     text = f"the last {len(cycle)} steps can go on for ever, fairly, and these are never delivered: {listed}"
-    witness = Witness(schedule, text, waiting[0][0], waiting[0][1], loop=len(prefix))
+    witness = Counterexample(schedule, text, waiting[0][0], waiting[0][1], loop=len(prefix))
     return PropertyResult("Delivery", "violated", witness)
 
 
-def witness_of(run: Search, bit: int, name: str) -> Witness:
+def build_counterexample(run: Search, bit: int, name: str) -> Counterexample:
     """Return the run to the first violation of a property bit, with its explanation."""
-    schedule, before, after = run.schedule_to(run.hits[bit])
-    item, calls = run.judge.by_name.get(name, name), run.space.calls
+    schedule, before, after = run.trace_to(run.violations[bit])
+    item, calls = run.monitor.by_name.get(name, name), run.space.calls
     has_words = isinstance(item, UserProperty) and item.words is not None
-    if (has_words or item in ACROSS) and not calls.program:  # `program_verdicts` explains the runs of programs
+    if (
+        has_words or item in GLOBAL_PROPERTIES
+    ) and not calls.program:  # `program_verdicts` explains the runs of programs
         with calls.marks_apart():
             scenario = run.space.scenario if item == "SendProgress" else None
-            return taken_and_explained(Run(calls, run.space.bounds, scenario), item, schedule)
-    return explain(run.decoder, bit, name, schedule, before, after)
+            return replay_and_explain(Run(calls, run.space.bounds, scenario), item, schedule)
+    return explain_violation(run.decoder, bit, name, schedule, before, after)
 
 
-def _minimality_counts(run: Search) -> dict[str, int | None]:
+def _count_minimality_violations(run: Search) -> dict[str, int | None]:
     """Count the reached local states and packets that lack required information or hold redundant information."""
     counts: dict[str, int | None] = {}
     for part, bit in MINIMALITY_PARTS.items():
         bundle = "locals" if part.endswith("states") else "packets"
-        weights = run.weights(bundle)
+        weights = run.multiplicities(bundle)
         wrong = weights[(getattr(run.space, bundle).flags[: len(weights)] & bit) != 0]
         counts[part] = int(np.sum(wrong, dtype=np.int64)) if run.complete else None
     return counts

@@ -16,18 +16,18 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from .arrays import Array, Rows, append
+from .arrays import Array, StateStore, append
 from .compiled import kernel
-from .enabled_actions import is_undelivered
-from .limits import BrokenOff
+from .enabled_actions import has_undelivered
+from .limits import Aborted
 from .search import Lasso, Search
-from .successors import ALTERNATIVES, expand_row, first_packet_place
-from .visited import find_row
+from .successors import MAX_ALTERNATIVES, expand_state, first_packet_action
+from .visited import find_state
 
 if TYPE_CHECKING:
     from networkx import MultiDiGraph
 
-BLOCK = 4096
+BLOCK_SIZE = 4096
 
 
 class Edges(NamedTuple):
@@ -46,7 +46,7 @@ class Edges(NamedTuple):
 
 
 @kernel
-def same_history(row, new, system, locals):
+def has_same_history(row, new, system, locals):
     """Return whether two state vectors have the same causal pasts and the same fault counts."""
     for process in range(system.processes):
         if locals.past[row[process]] != locals.past[new[process]]:
@@ -55,22 +55,22 @@ def same_history(row, new, system, locals):
 
 
 @kernel
-def duty_of(row, action, system, is_scripted):
+def obligation_of(row, action, system, is_scripted):
     """Return the obligation that an action fulfils (see `Edges`); 0 for faults and unscripted sends."""
-    place = action // ALTERNATIVES
+    place = action // MAX_ALTERNATIVES
     internal = system.processes * system.width
     if place < internal:
         return -2 - system.processes - place // system.width if is_scripted else 0
     if place <= internal + system.processes:
         return internal - place - 1
-    place -= first_packet_place(system)
+    place -= first_packet_action(system)
     if place >= 0 and place % 3 == 0:
         return row[system.head + place // 3]
     return 0
 
 
 @kernel
-def list_edges(
+def add_edges(
     even, odd, split, begin, end, edges, pasts, sends, held, locals, packets, steps, known_steps, send_steps,
     local_packets, joints, joint_steps, system, script, missing, found, scratch, successors,
 ):  # fmt: skip
@@ -81,10 +81,10 @@ def list_edges(
         if number >> 1 >= rows.size[0]:
             continue
         row = rows.row[number >> 1]
-        if not is_undelivered(row, system, pasts, locals):
+        if not has_undelivered(row, system, pasts, locals):
             continue
         successors.size[0] = 0
-        expand_row(
+        expand_state(
             row, number, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
             joint_steps, system, script, missing, found, scratch, successors,
         )  # fmt: skip
@@ -93,22 +93,22 @@ def list_edges(
             edges.source[new] = number
             edges.target[new] = -1
             edges.action[new] = successors.action[index]
-            edges.duty[new] = duty_of(row, successors.action[index], system, len(script.on) > 0)
-            if same_history(row, successors.row[index], system, locals):
+            edges.duty[new] = obligation_of(row, successors.action[index], system, len(script.on) > 0)
+            if has_same_history(row, successors.row[index], system, locals):
                 hash = successors.hash[index]
                 other = np.int64(hash >> np.uint64(63)) if split else np.int64(0)
-                target = find_row(even if other == 0 else odd, successors.row[index], hash)
+                target = find_state(even if other == 0 else odd, successors.row[index], hash)
                 edges.target[new] = 2 * target + other
             edges.size[0] = new + 1
 
 
-def find_lasso(search: Search, halves: list[Rows], split: bool, bit: int | None = None) -> Lasso | None:
+def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int | None = None) -> Lasso | None:
     """Return a fair cycle with an undelivered message among the states of a finished search, or None.
 
     With `split`, the top bit of a state's hash selects its half; else all states are in the first half. With the `bit`
     of Agreement, another process must have delivered the message.
     """
-    edges = _edges(search, halves, split)
+    edges = _collect_edges(search, halves, split)
     inner = edges.target >= 0
     if not inner.any():
         return None
@@ -124,42 +124,46 @@ def find_lasso(search: Search, halves: list[Rows], split: bool, bit: int | None 
     inside = np.zeros(len(edges.source), bool)
     inside[inner] = component[sources[inner]] == component[targets]
     representative = nodes[np.unique(component, return_index=True)[1]]
-    for chosen in _fair_components(component, sources, inside, edges.duty):
+    for chosen in _find_fair_components(component, sources, inside, edges.duty):
         number = representative[chosen]
-        if bit is None or len(search.judge.across.wrong_rows(bit, halves[number & 1].row[number >> 1][None])):
-            return fair_cycle_in(nodes, component == chosen, sources, inner, targets, inside, edges)
+        if bit is None or len(
+            search.monitor.global_monitor.find_violations(bit, halves[number & 1].row[number >> 1][None])
+        ):
+            return find_fair_cycle(nodes, component == chosen, sources, inner, targets, inside, edges)
     return None
 
 
-def _edges(search: Search, halves: list[Rows], split: bool) -> Edges:
+def _collect_edges(search: Search, halves: list[StateStore], split: bool) -> Edges:
     edges = new_edges(0)
     worker = search.workers[0]
     total = 2 * max(int(half.size[0]) for half in halves)
-    block = max(2, min(BLOCK, 1_000_000 // search.most_successors))
+    block = max(2, min(BLOCK_SIZE, 1_000_000 // search.max_successors))
     has_arrivals = search.space.script.arrived.any()
     for begin in range(0, total, block):
-        room = new_edges(block * search.most_successors)
-        search.prepare(worker, 1)
-        list_edges(halves[0], halves[1], split, begin, min(begin + block, total), room, *search.tables(worker))
-        size = int(room.size[0])
-        append(edges, *(column[:size] for column in room[:-1]))
-        for number in np.unique(room.source[:size][room.target[:size] >= 0]) if has_arrivals else ():
+        batch = new_edges(block * search.max_successors)
+        search.reset_buffers(worker, 1)
+        add_edges(
+            halves[0], halves[1], split, begin, min(begin + block, total), batch, *search.kernel_arguments(worker)
+        )
+        size = int(batch.size[0])
+        append(edges, *(column[:size] for column in batch[:-1]))
+        for number in np.unique(batch.source[:size][batch.target[:size] >= 0]) if has_arrivals else ():
             for packet in search.held_by_scenario(halves[number & 1].row[number >> 1]):  # enabled, and never taken
                 append(edges, *np.array([[number], [-1], [-1], [packet]]))
         if search.watch.must_stop(search.states, search.transitions, 0, search.depth):
-            raise BrokenOff
+            raise Aborted
     size = int(edges.size[0])
     source, target, action, duty = (column[:size] for column in edges[:-1])
     return Edges(source, target, action, duty, edges.size)
 
 
-def new_edges(room: int) -> Edges:
+def new_edges(capacity: int) -> Edges:
     """Return an empty edge list of the given capacity."""
-    source, target, action, duty = (np.zeros(room, np.int32) for _ in range(4))
+    source, target, action, duty = (np.zeros(capacity, np.int32) for _ in range(4))
     return Edges(source, target, action, duty, np.zeros(1, np.int64))
 
 
-def _fair_components(component: Array, sources: Array, inside: Array, duty: Array) -> list[int]:
+def _find_fair_components(component: Array, sources: Array, inside: Array, duty: Array) -> list[int]:
     """Return the components with a cycle in which every obligation is taken, or disabled in some state."""
     cyclic = np.unique(component[sources[inside]])
     if not len(cyclic):
@@ -176,7 +180,7 @@ def _fair_components(component: Array, sources: Array, inside: Array, duty: Arra
     return [int(c) for c in cyclic.tolist() if c not in unfair]
 
 
-def fair_cycle_in(
+def find_fair_cycle(
     nodes: Array, chosen: Array, sources: Array, inner: Array, targets: Array, inside: Array, edges: Edges
 ) -> Lasso:
     """Return a short fair cycle within the strongly connected component `chosen`."""
@@ -195,19 +199,19 @@ def fair_cycle_in(
     start = min(graph.nodes)
     best: list[tuple[int, int, int]] | None = None
     for _, first, key in sorted(graph.out_edges(start, keys=True)):
-        path = [(start, first, key), *_path(graph, first, start)]
+        path = [(start, first, key), *_shortest_path(graph, first, start)]
         if (best is None or len(path) < len(best)) and _is_fair(graph, path, enabled):
             best = path
     if best is None:
         best, here = [], start
         for edge in sorted(graph.edges(keys=True)):
-            best += [*_path(graph, here, edge[0]), edge]
+            best += [*_shortest_path(graph, here, edge[0]), edge]
             here = edge[1]
-        best += _path(graph, here, start)
+        best += _shortest_path(graph, here, start)
     return Lasso(int(nodes[start]), [graph.edges[edge]["action"] for edge in best])
 
 
-def _path(graph: MultiDiGraph, source: int, target: int) -> list[tuple[int, int, int]]:
+def _shortest_path(graph: MultiDiGraph, source: int, target: int) -> list[tuple[int, int, int]]:
     from networkx import shortest_path
 
     states = shortest_path(graph, source, target)

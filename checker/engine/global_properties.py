@@ -10,18 +10,20 @@ import numpy as np
 
 from precede.models import Message
 
-from ..properties import UserProperty, is_global, name_of
+from ..properties import UserProperty, is_global, property_name
 from ..result import PropertyResult
-from ..run.across import common_messages, gap, inversion
-from .arrays import DOWN, Array
+from ..run.across import common_messages, find_disagreement, find_inversion
+from .arrays import CRASHED_ID, Array
 from .decoding import Decoder
 
-MORE_PROCESSES = "that takes --processes 4, or --self network to make senders deliver their own messages too"
-NO_PAIR = "nothing was judged: no two processes ever delivered the same two messages"
-ONE_SENDER = "only messages of the same sender were compared, since no two processes shared messages of two senders"
+MORE_PROCESSES_HINT = "that takes --processes 4, or --self network to make senders deliver their own messages too"
+NO_PAIR_NOTE = "nothing was judged: no two processes ever delivered the same two messages"
+ONE_SENDER_NOTE = (
+    "only messages of the same sender were compared, since no two processes shared messages of two senders"
+)
 
 
-class GlobalJudge:
+class GlobalMonitor:
     """Checks TotalOrder and the user's global properties, and finds the states that may violate Agreement.
 
     `items` maps each bit to its property. The search adds the bit of a liveness property to `pending` when it meets a
@@ -30,43 +32,43 @@ class GlobalJudge:
 
     def __init__(self, decoder: Decoder, properties: tuple[str | UserProperty, ...], bits: dict[str, int]) -> None:
         self.decoder, self.space = decoder, decoder.space
-        self.items = {bits[name_of(item)]: item for item in properties if is_global(item)}
+        self.items = {bits[property_name(item)]: item for item in properties if is_global(item)}
         self.pending: set[int] = set()
-        self._most_senders = 0
-        self._answers: dict[int, dict[bytes, bool]] = {bit: {} for bit in self.items}
+        self._max_senders = 0
+        self._cache: dict[int, dict[bytes, bool]] = {bit: {} for bit in self.items}
         self._sequences: dict[tuple[Message, ...], int] = {}
         self._sequence_of = np.zeros(0, np.int32)
 
-    def wrong_rows(self, bit: int, rows: Array) -> Array:
+    def find_violations(self, bit: int, rows: Array) -> Array:
         """Return the indices of the `rows` that violate the property of `bit` (Agreement: if they are quiescent)."""
-        item, answers = self.items[bit], self._answers[bit]
+        item, answers = self.items[bit], self._cache[bit]
         locals_ = rows[:, : self.space.processes]
-        keys = np.ascontiguousarray(np.hstack(self._columns(item, locals_)), np.int32)
+        keys = np.ascontiguousarray(np.hstack(self._cache_key_columns(item, locals_)), np.int32)
         packed = keys.view(f"V{keys.shape[1] * keys.itemsize}").ravel()
         distinct, places, inverse = np.unique(packed, return_index=True, return_inverse=True)
         wrong = []
         for key, place in zip(distinct.tolist(), places.tolist(), strict=True):
             if key not in answers:
-                answers[key] = self._is_wrong(item, locals_[place].tolist())
+                answers[key] = self._is_violated(item, locals_[place].tolist())
             wrong.append(answers[key])
         return np.flatnonzero(np.array(wrong, bool)[inverse])
 
-    def qualified(self, result: PropertyResult) -> PropertyResult:
+    def qualify_result(self, result: PropertyResult) -> PropertyResult:
         """Weaken `holds` for TotalOrder to `incomplete`, or add a note, if the bound left little to compare."""
         if result.verdict != "holds":
             return result
-        if result.name != "TotalOrder" or self._most_senders > 1:
+        if result.name != "TotalOrder" or self._max_senders > 1:
             return result
-        if not self._most_senders:
-            return replace(result, verdict="incomplete", note=NO_PAIR, empty=True)
+        if not self._max_senders:
+            return replace(result, verdict="incomplete", note=NO_PAIR_NOTE, empty=True)
         is_small = self.space.processes < 4 and self.space.bounds.self_addressed == "forbidden"
-        return replace(result, note=f"{ONE_SENDER}; {MORE_PROCESSES}" if is_small else ONE_SENDER)
+        return replace(result, note=f"{ONE_SENDER_NOTE}; {MORE_PROCESSES_HINT}" if is_small else ONE_SENDER_NOTE)
 
-    def _columns(self, item: str | UserProperty, locals_: Array) -> list[Array]:
+    def _cache_key_columns(self, item: str | UserProperty, locals_: Array) -> list[Array]:
         """Return columns that are equal for two states if the property sees the same values in both."""
         models, pasts = self.space.locals.model[locals_], self.space.locals.past[locals_]
         if item == "Agreement":
-            return [pasts, models == DOWN]
+            return [pasts, models == CRASHED_ID]
         needs = {"deliveries"} if isinstance(item, str) else item.needs
         columns = [models] if "states" in needs else []
         columns += [pasts] if "pasts" in needs else []
@@ -77,26 +79,28 @@ class GlobalJudge:
     def _sequence_numbers(self) -> Array:
         """Return, for each timeline, the number of its sequence of deliveries."""
         timelines = range(len(self._sequence_of), int(self.space.timelines.size[0]))
-        if new := [self._sequences.setdefault(self.decoder.deliveries(t), len(self._sequences)) for t in timelines]:
+        if new := [
+            self._sequences.setdefault(self.decoder.delivery_sequence(t), len(self._sequences)) for t in timelines
+        ]:
             self._sequence_of = np.concatenate([self._sequence_of, np.array(new, np.int32)])
         return self._sequence_of
 
-    def _is_wrong(self, item: str | UserProperty, locals_: list[int]) -> bool:
+    def _is_violated(self, item: str | UserProperty, locals_: list[int]) -> bool:
         space, decoder = self.space, self.decoder
         models, pasts = space.locals.model[locals_].tolist(), space.locals.past[locals_].tolist()
         if item == "Agreement":
-            down = [p for p, model in enumerate(models, 1) if model == DOWN]
-            return gap([decoder.delivered_set(past) for past in pasts], down) is not None
+            down = [p for p, model in enumerate(models, 1) if model == CRASHED_ID]
+            return find_disagreement([decoder.delivered_set(past) for past in pasts], down) is not None
         values: dict[str, Callable[[], Any]] = {
             "model": lambda: space.calls.model,
-            "states": lambda: tuple(None if model == DOWN else space.model.states[model] for model in models),
-            "pasts": lambda: tuple(map(decoder.past, pasts)),
-            "deliveries": lambda: tuple(map(decoder.deliveries, space.pasts.timeline[pasts].tolist())),
+            "states": lambda: tuple(None if model == CRASHED_ID else space.model.states[model] for model in models),
+            "pasts": lambda: tuple(map(decoder.decode_past, pasts)),
+            "deliveries": lambda: tuple(map(decoder.delivery_sequence, space.pasts.timeline[pasts].tolist())),
         }
         if isinstance(item, UserProperty):
             return not item.judge(**{name: values[name]() for name in item.needs})
         deliveries = values["deliveries"]()
-        if self._most_senders < 2:
+        if self._max_senders < 2:
             shared = [common for _, _, common, _ in common_messages(deliveries) if len(common) > 1]
-            self._most_senders = max([self._most_senders, *(len({m.sender for m in common}) for common in shared)])
-        return inversion(deliveries) is not None
+            self._max_senders = max([self._max_senders, *(len({m.sender for m in common}) for common in shared)])
+        return find_inversion(deliveries) is not None

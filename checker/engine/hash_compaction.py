@@ -18,91 +18,99 @@ import numpy as np
 from ..result import Schedule
 from .arrays import Array
 from .disk_rows import RowFile
-from .fingerprints import enlarged, enter_names, joined, new_fresh, new_seen, omission_probability, pairs_of
-from .renaming_hashes import name_rows
-from .search import Hit, Search, Worker, widened
-from .successors import expand_rows
-from .two_threads import TwoThreads
+from .fingerprints import (
+    count_pairs,
+    insert_new_states,
+    merge_sets,
+    new_fingerprint_set,
+    new_state_buffer,
+    omission_probability,
+    reserve_set,
+)
+from .renaming_hashes import fingerprint_states
+from .search import Search, ThreadBuffers, ViolationSite, pad_states
+from .successors import expand_states
+from .two_threads import ThreadPair
 
-CYCLES = "there may be cycles, and they are not looked for where only fingerprints are kept"
+CYCLES_NOT_SEARCHED = "there may be cycles, and they are not looked for where only fingerprints are kept"
 
 
-class Compacted(Search):
+class HashCompactionSearch(Search):
     """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h."""
 
-    def __init__(self, *question: Any) -> None:
-        super().__init__(*question)
-        self.kept = 1
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.stored = 1
         self.pairs = 0
         self.returns = False
-        self.earlier = [new_seen(0), new_seen(0)]
-        self.seen = [new_seen(0), new_seen(0)]
+        self.earlier = [new_fingerprint_set(0), new_fingerprint_set(0)]
+        self.seen = [new_fingerprint_set(0), new_fingerprint_set(0)]
         self.origins = (RowFile(), RowFile())
-        self.begins: list[list[int]] = []
+        self.level_starts: list[list[int]] = []
 
     def run(self) -> None:
         """Search until all states are explored, a limit is reached or every property is violated."""
-        self.workers = (self.new_worker(1), self.new_worker(1))
+        self.workers = (self.new_buffers(1), self.new_buffers(1))
         self._begin_level(1)
-        self._enter_initial_row()
-        with closing(TwoThreads(self.space.helping.is_busy)) as self.threads:
-            while not self.decided:
-                self.level = self.following
+        self._insert_initial_state()
+        with closing(ThreadPair(self.space.caller.is_busy)) as self.threads:
+            while not self.is_decided:
+                self.level = self.next_level
                 self._begin_level(sum(rows.size for rows in self.level))
                 is_whole = False
                 try:
                     is_whole = self._expand_level()
                 finally:
-                    if not is_whole and any(rows.size for rows in self.following):
+                    if not is_whole and any(rows.size for rows in self.next_level):
                         self.depth += 1  # the next level was begun
                 if not is_whole:
                     return
-                if not any(rows.size for rows in self.following):
+                if not any(rows.size for rows in self.next_level):
                     self.complete = True
                     return
                 self.depth += 1
 
-    def _begin_level(self, likely: int) -> None:
+    def _begin_level(self, expected: int) -> None:
         """Start a new level, with capacity for about `expected` states."""
-        self.following = [RowFile(), RowFile()]
-        self.begins.append([rows.size for rows in self.origins])
+        self.next_level = [RowFile(), RowFile()]
+        self.level_starts.append([rows.size for rows in self.origins])
         if self.space.graded:
-            self.pairs += pairs_of(sum(int(seen.size[0]) for seen in self.seen))
+            self.pairs += count_pairs(sum(int(seen.size[0]) for seen in self.seen))
         else:
-            self.earlier = [joined(old, seen) for old, seen in zip(self.earlier, self.seen, strict=True)]
+            self.earlier = [merge_sets(old, seen) for old, seen in zip(self.earlier, self.seen, strict=True)]
         self.seen = []
-        self.seen = [new_seen(likely // 2), new_seen(likely // 2)]
+        self.seen = [new_fingerprint_set(expected // 2), new_fingerprint_set(expected // 2)]
 
-    def _enter_initial_row(self) -> None:
+    def _insert_initial_state(self) -> None:
         hashes, orbits = np.zeros(1, np.uint64), np.zeros(1, np.int64)
         self.name(self.initial[None], 1, hashes, orbits)
         half = int(hashes[0] >> np.uint64(63))
         self.seen[half].names[hashes[0] & np.uint64(len(self.seen[half].names) - 1)] = hashes[0]
         self.seen[half].size[0] = 1
-        self.following[half].append(np.concatenate([[1], self.initial])[None].astype(np.int32))
+        self.next_level[half].append(np.concatenate([[1], self.initial])[None].astype(np.int32))
         self.origins[half].append(np.full((1, 2), -1, np.int32))
 
     def name(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
         """Write each state's fingerprint into `hashes`, and the number of states that it represents into `orbits`."""
-        name_rows(rows, count, self.space.system.head, hashes, orbits)
+        fingerprint_states(rows, count, self.space.system.head, hashes, orbits)
 
-    def objects_pairs(self) -> int:
+    def count_object_pairs(self) -> int:
         """Return how many pairs of objects other than states could have colliding fingerprints."""
         return 0
 
     @property
     def omission(self) -> float:
         """An upper bound on the probability that a fingerprint collision hid a state."""
-        pairs = self.pairs if self.space.graded else pairs_of(self.kept)
-        return omission_probability(pairs + self.objects_pairs())
+        pairs = self.pairs if self.space.graded else count_pairs(self.stored)
+        return omission_probability(pairs + self.count_object_pairs())
 
     def _expand_level(self) -> bool:
         """Fill the next level; return False if the search was stopped."""
-        before = self.kept
+        before = self.stored
         places = [0, 0]
         left = sum(rows.size for rows in self.level)
         while left:
-            each = max(1, self.block_size(self.kept) // 2)
+            each = max(1, self.block_size(self.stored) // 2)
             width = len(self.initial) + 1
             ends = [min(place + each, rows.size) for place, rows in zip(places, self.level, strict=True)]
             blocks = [rows.read(place, end, width) for rows, place, end in zip(self.level, places, ends, strict=True)]
@@ -114,75 +122,75 @@ class Compacted(Search):
             while len(waiting):
                 self._expand_block(waiting)
                 waiting = np.concatenate([w.missing.rows[: w.missing.row_count[0]] for w in self.workers])
-                self.kept = before + sum(rows.size for rows in self.following)
-                if len(waiting) and not all([self.fill_in(worker.missing) for worker in self.workers]):
+                self.stored = before + sum(rows.size for rows in self.next_level)
+                if len(waiting) and not all([self.compute_missing(worker.missing) for worker in self.workers]):
                     return False
             for half in (0, 1):
-                self._judge_half(half, places[half])
+                self._check_half(half, places[half])
             places = ends
-            frontier = left + self.kept - before
-            if self.watch.must_stop(self.kept, self.transitions, frontier, self.depth) or self.decided:
+            frontier = left + self.stored - before
+            if self.watch.must_stop(self.stored, self.transitions, frontier, self.depth) or self.is_decided:
                 return False
         return True
 
-    def _judge_half(self, half: int, first: int) -> None:
+    def _check_half(self, half: int, first: int) -> None:
         """Check the global properties on one half of the block, which begins at index `first` of that half."""
-        self.judge_across(self.rows[half], lambda place: Hit(self.depth, 2 * (first + place) + half, -1))
+        self.check_global(self.rows[half], lambda place: ViolationSite(self.depth, 2 * (first + place) + half, -1))
 
     def widen(self, length: int) -> None:
         """Lengthen all state vectors to hold more packets in transit."""
         super().widen(length)
-        self.rows = [widened(rows, len(self.initial)) for rows in self.rows]
+        self.rows = [pad_states(rows, len(self.initial)) for rows in self.rows]
 
     def _expand_block(self, numbers: Array) -> None:
         """Expand states of the block into the next level, skipping those with missing local steps."""
         middle = len(numbers) // 2
         parts = (numbers[:middle], numbers[middle:])
         for worker, part in zip(self.workers, parts, strict=True):
-            self.prepare(worker, len(part))
+            self.reset_buffers(worker, len(part))
         even, odd = self.rows
         orbits: list[Array] = [np.zeros(0, np.int64)] * 2
 
         def expand(index: int) -> None:
             part, successors = parts[index], self.workers[index].successors
-            expand_rows(even, odd, part, 0, len(part), *self.tables(self.workers[index]))
+            expand_states(even, odd, part, 0, len(part), *self.kernel_arguments(self.workers[index]))
             orbits[index] = np.zeros(int(successors.size[0]), np.int64)
             self.name(successors.row, int(successors.size[0]), successors.hash, orbits[index])
 
-        self.threads.on_both(expand, len(numbers))
+        self.threads.run_both(expand, len(numbers))
         for worker in self.workers:
             worker.found.row[:] += 2 * self.offsets[worker.found.row & 1]
-            self.collect(worker.found, lambda _: self.depth)
-        self.transitions += sum(map(self._transitions_of, self.workers))
+            self.collect_violations(worker.found, lambda _: self.depth)
+        self.transitions += sum(map(self._count_transitions, self.workers))
         most = sum(len(sizes) for sizes in orbits)
-        fresh = [new_fresh(most, len(self.initial)) for _ in self.following]
-        self.seen = [enlarged(seen, most) for seen in self.seen]
+        fresh = [new_state_buffer(most, len(self.initial)) for _ in self.next_level]
+        self.seen = [reserve_set(seen, most) for seen in self.seen]
 
         def enter(half: int) -> None:
             for worker, sizes in zip(self.workers, orbits, strict=True):
-                enter_names(
+                insert_new_states(
                     self.earlier[half], self.seen[half], half, worker.successors, sizes, self.offsets, fresh[half]
                 )
 
-        self.threads.on_both(enter, len(numbers))
+        self.threads.run_both(enter, len(numbers))
         for half, found in enumerate(fresh):
             size = int(found.size[0])
-            self.following[half].append(found.row[:size])
+            self.next_level[half].append(found.row[:size])
             self.origins[half].append(found.origin[:size])
             self.returns |= bool(found.returns[0])
             self.states += int(found.row[:size, 0].sum(dtype=np.int64))
 
-    def _transitions_of(self, worker: Worker) -> int:
+    def _count_transitions(self, worker: ThreadBuffers) -> int:
         """Return how many transitions of the unreduced state space a worker's successors represent."""
         parents = worker.successors.parent[: worker.successors.size[0]]
         return sum(int(sizes[parents[parents & 1 == half] >> 1].sum()) for half, sizes in enumerate(self.sizes))
 
-    def schedule_to(self, hit: Hit) -> tuple[Schedule, Array, Array]:
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
         """Return the run to a violation, and the state vectors before and after its last event."""
         actions = [hit.action] if hit.action >= 0 else []
         number = hit.row
-        for begins in reversed(self.begins[1 : hit.depth + 1]):
+        for begins in reversed(self.level_starts[1 : hit.depth + 1]):
             place = begins[number & 1] + (number >> 1)
             number, action = self.origins[number & 1].read(place, place + 1, 2)[0].tolist()
             actions.append(action)
-        return self.run_of(actions[::-1])
+        return self.replay_actions(actions[::-1])

@@ -19,23 +19,23 @@ def intern_held(held, event, rest):
     """Return the number of the linked list with `event` in front of the list `rest`."""
     hash = mix(mix(np.uint64(6), event), rest)
     mask = np.uint64(len(held.table) - 1)
-    place = hash & mask
-    while held.table[place] != 0:
-        old = held.table[place] - 1
+    slot = hash & mask
+    while held.table[slot] != 0:
+        old = held.table[slot] - 1
         if held.event[old] == event and held.rest[old] == rest:
             return old
-        place = (place + np.uint64(1)) & mask
+        slot = (slot + np.uint64(1)) & mask
     new = held.size[0]
     held.event[new] = event
     held.rest[new] = rest
     held.hash[new] = hash
-    held.table[place] = new + 1
+    held.table[slot] = new + 1
     held.size[0] = new + 1
     return new
 
 
 @kernel
-def held_after(held, pasts, sends, slots_per_process, items, past, added):
+def update_held(held, pasts, sends, slots_per_process, items, past, added):
     """Return the list `items` plus `added` (0: none), without the messages delivered in `past`; descending."""
     result = 0
     last = 0
@@ -62,9 +62,9 @@ def intern_local(locals, pasts, sends, model, past, held, earlier):
     """Return the number of the local state with this model state, past, held list and send count at restart."""
     hash = mix(mix(mix(mix(np.uint64(3), model), past), held), earlier)
     mask = np.uint64(len(locals.table) - 1)
-    place = hash & mask
-    while locals.table[place] != 0:
-        old = locals.table[place] - 1
+    slot = hash & mask
+    while locals.table[slot] != 0:
+        old = locals.table[slot] - 1
         if (
             locals.model[old] == model
             and locals.past[old] == past
@@ -72,7 +72,7 @@ def intern_local(locals, pasts, sends, model, past, held, earlier):
             and locals.earlier[old] == earlier
         ):
             return old
-        place = (place + np.uint64(1)) & mask
+        slot = (slot + np.uint64(1)) & mask
     new = locals.size[0]
     locals.model[new] = model
     locals.past[new] = past
@@ -85,7 +85,7 @@ def intern_local(locals, pasts, sends, model, past, held, earlier):
     locals.flags[new] = 0
     locals.reached[new] = 0
     locals.hash[new] = hash
-    locals.table[place] = new + 1
+    locals.table[slot] = new + 1
     locals.size[0] = new + 1
     return new
 
@@ -95,12 +95,12 @@ def intern_packet(packets, sends, slots_per_process, processes, event, copy, sen
     """Return the number of the packet that carries `copy` of the message of `event` (0: a signal) to `to`."""
     hash = mix(mix(np.uint64(4), event), copy)
     mask = np.uint64(len(packets.table) - 1)
-    place = hash & mask
-    while packets.table[place] != 0:
-        old = packets.table[place] - 1
+    slot = hash & mask
+    while packets.table[slot] != 0:
+        old = packets.table[slot] - 1
         if packets.event[old] == event and packets.copy[old] == copy:
             return old
-        place = (place + np.uint64(1)) & mask
+        slot = (slot + np.uint64(1)) & mask
     new = packets.size[0]
     packets.event[new] = event
     packets.copy[new] = copy
@@ -110,48 +110,48 @@ def intern_packet(packets, sends, slots_per_process, processes, event, copy, sen
     packets.flags[new] = 0
     packets.reached[new] = 0
     packets.hash[new] = hash
-    packets.table[place] = new + 1
+    packets.table[slot] = new + 1
     packets.size[0] = new + 1
     return new
 
 
 @kernel
-def joint_of(joints, row, processes):
+def find_joint(joints, row, processes):
     """Return the number of the joint state at the start of the state vector `row`, or -1 if it is new."""
     hash = np.uint64(7)
     for process in range(processes):
         hash = mix(hash, row[process])
     mask = np.uint64(len(joints.table) - 1)
-    place = hash & mask
-    while joints.table[place] != 0:
-        old = joints.table[place] - 1
+    slot = hash & mask
+    while joints.table[slot] != 0:
+        old = joints.table[slot] - 1
         same = True
         for process in range(processes):
             same = same and joints.locals[old, process] == row[process]
         if same:
             return old
-        place = (place + np.uint64(1)) & mask
+        slot = (slot + np.uint64(1)) & mask
     return -1
 
 
 @kernel
-def enter_joint(joints, row, processes):
+def intern_joint(joints, row, processes):
     """Return the number of the joint state at the start of `row`, adding it if it is new."""
-    old = joint_of(joints, row, processes)
+    old = find_joint(joints, row, processes)
     if old >= 0:
         return old
     hash = np.uint64(7)
     for process in range(processes):
         hash = mix(hash, row[process])
     mask = np.uint64(len(joints.table) - 1)
-    place = hash & mask
-    while joints.table[place] != 0:
-        place = (place + np.uint64(1)) & mask
+    slot = hash & mask
+    while joints.table[slot] != 0:
+        slot = (slot + np.uint64(1)) & mask
     new = joints.size[0]
     for process in range(processes):
         joints.locals[new, process] = row[process]
     joints.first[new] = -1
     joints.hash[new] = hash
-    joints.table[place] = new + 1
+    joints.table[slot] = new + 1
     joints.size[0] = new + 1
     return new

@@ -14,8 +14,8 @@ from typing import Any
 from ..clock import paused_for, search_time
 from ..errors import Stop
 from ..hooks import notify
-from ..loading.user_code import running_call
-from ..portable import alarm_is_set, current_memory, set_alarm, signals
+from ..loading.user_code import find_user_call_frame
+from ..portable import available_signals, current_memory, is_alarm_set, set_alarm
 from ..progress import Progress
 from ..progress import counted as counted
 from ..stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
@@ -34,16 +34,16 @@ class Limits:
     """Whether this search runs inside another one, which keeps handling the signals."""
 
 
-GRACE = 2.0
+GRACE_SECONDS = 2.0
 """Seconds after the time limit before a model call that does not return is aborted."""
 
 
-_received: list[list[int]] = []
+_pending_signals: list[list[int]] = []
 """For each active `forward_signals`, innermost last: the signals that have stopped a search."""
 
 
 @contextmanager
-def signals_passed_on() -> Iterator[None]:
+def forward_signals() -> Iterator[None]:
     """Treat signals as a library must: Ctrl-C or SIGTERM stops the search, and then reaches the caller's own handler.
 
     The signal is raised again when the context ends, so child processes and temporary files are gone by then.
@@ -52,28 +52,28 @@ def signals_passed_on() -> Iterator[None]:
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    _received.append([])
+    _pending_signals.append([])
     try:
         yield
     finally:
-        for number in dict.fromkeys(_received.pop()):
+        for number in dict.fromkeys(_pending_signals.pop()):
             signal.raise_signal(number)
 
 
 def record_signal(number: int) -> None:
-    """Remember a signal that has stopped a search, so that `signals_passed_on` raises it again."""
-    if _received:
-        _received[-1].append(number)
+    """Remember a signal that has stopped a search, so that `forward_signals` raises it again."""
+    if _pending_signals:
+        _pending_signals[-1].append(number)
 
 
-class BrokenOff(Stop):
+class Aborted(Stop):
     """Aborts a model call that outlasts the time limit or Ctrl-C. A second Ctrl-C raises it anywhere."""
 
     def __init__(self) -> None:
         super().__init__(f"{paused_for() or 'the last call of the model'} was broken off")
 
 
-class Watch:
+class LimitMonitor:
     """Decides when a search must stop, and records why in `reason`.
 
     As a context manager it turns the first Ctrl-C or SIGTERM into an orderly stop. A second one, or a model call that
@@ -89,19 +89,21 @@ class Watch:
         self.finished = False
         self._old_handlers: dict[int, Any] = {}
         self._has_alarm = False
-        self._call: FrameType | None = None
+        self._running_call: FrameType | None = None
 
-    def __enter__(self) -> Watch:
+    def __enter__(self) -> LimitMonitor:
         if threading.current_thread() is threading.main_thread() and not self.limits.is_nested:
             for number in (signal.SIGINT, signal.SIGTERM):
-                if not _received or signal.getsignal(number) not in (signal.SIG_IGN, None):
-                    self._old_handlers[number] = signal.signal(number, self._interrupt)
-            for alarm in signals("SIGALRM"):
-                if not _received or not alarm_is_set():  # a caller's alarm, such as that of pytest-timeout, must ring
-                    self._old_handlers[alarm] = signal.signal(alarm, self._break_off)
+                if not _pending_signals or signal.getsignal(number) not in (signal.SIG_IGN, None):
+                    self._old_handlers[number] = signal.signal(number, self._on_interrupt)
+            for alarm in available_signals("SIGALRM"):
+                if (
+                    not _pending_signals or not is_alarm_set()
+                ):  # a caller's alarm, such as that of pytest-timeout, must ring
+                    self._old_handlers[alarm] = signal.signal(alarm, self._on_alarm)
                     self._has_alarm = True
             if self._has_alarm and self.limits.seconds is not None:
-                set_alarm(max(0.0, self._seconds_left()) + GRACE)
+                set_alarm(max(0.0, self._seconds_left()) + GRACE_SECONDS)
         return self
 
     def __exit__(
@@ -112,29 +114,29 @@ class Watch:
         for number, handler in self._old_handlers.items():
             signal.signal(number, handler)
 
-    def _interrupt(self, number: int, frame: FrameType | None) -> None:
+    def _on_interrupt(self, number: int, frame: FrameType | None) -> None:
         record_signal(number)
         if self.reason is not None:
-            raise BrokenOff
+            raise Aborted
         self.reason = INTERRUPTED
-        self._call = running_call(frame)
+        self._running_call = find_user_call_frame(frame)
         if self._has_alarm:
-            set_alarm(GRACE)
+            set_alarm(GRACE_SECONDS)
         if sys.stderr is not None and sys.stderr.isatty():
             notify("\nstopping after the call that is running; Ctrl-C again breaks it off")
 
-    def _break_off(self, number: int, frame: FrameType | None) -> None:
+    def _on_alarm(self, number: int, frame: FrameType | None) -> None:
         if self.finished:
             return
-        before, self._call = self._call, running_call(frame)
-        is_stuck = not is_interrupt(self.reason) or (before is not None and before is self._call)
-        if not paused_for() and self.interrupted() and is_stuck:
-            raise BrokenOff
+        before, self._running_call = self._running_call, find_user_call_frame(frame)
+        is_stuck = not is_interrupt(self.reason) or (before is not None and before is self._running_call)
+        if not paused_for() and self.is_interrupted() and is_stuck:
+            raise Aborted
         goes_on = self.reason is None and not paused_for()
         left = self._seconds_left() if self.limits.seconds and goes_on else 0.0
-        set_alarm(max(0.0, left) + GRACE)
+        set_alarm(max(0.0, left) + GRACE_SECONDS)
 
-    def record(self, broken: BrokenOff) -> None:
+    def record(self, broken: Aborted) -> None:
         """Add to the reason which activity was aborted."""
         self.reason = (self.reason or INTERRUPTED) + f"; {broken}"
 
@@ -146,7 +148,7 @@ class Watch:
     def _seconds_left(self) -> float:
         return (self.limits.seconds or 0.0) - self.limits.spent - self.seconds
 
-    def interrupted(self) -> bool:
+    def is_interrupted(self) -> bool:
         """Return whether a signal or the time limit demands a stop; cheap enough to call for every model call."""
         if self.reason is None and self.limits.seconds is not None and self._seconds_left() < 0:
             self.reason = time_is_up(self.limits.seconds)
@@ -157,7 +159,7 @@ class Watch:
         if self.on_progress is not None:
             engine = (engine or self.engine) if self.limits.states is None else ""
             self.on_progress(Progress(states, transitions, frontier, depth, self.seconds, current_memory(), engine))
-        if self.interrupted():
+        if self.is_interrupted():
             return True
         if self.limits.states is not None and states >= self.limits.states:
             self.reason = Stopped(

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import numpy as np
 
-from .arrays import Array, Rows
-from .fair_cycles import Edges, fair_cycle_in
-from .limits import BrokenOff
+from .arrays import Array, StateStore
+from .fair_cycles import Edges, find_fair_cycle
+from .limits import Aborted
 from .search import Lasso, Search
-from .successors import ALTERNATIVES
+from .successors import MAX_ALTERNATIVES
 
 
-def find_livelock(search: Search, halves: list[Rows], split: bool) -> Lasso | None:
+def find_livelock(search: Search, halves: list[StateStore], split: bool) -> Lasso | None:
     """Return a fair cycle in a livelock that violates SendProgress, or None. The arguments are as for `find_lasso`."""
-    numbers, rows, refused = _candidates(search, halves)
+    numbers, rows, refused = _find_livelock_candidates(search, halves)
     if not len(rows):
         return None
-    edges = _progress_edges(search, rows)
+    edges = _collect_progress_edges(search, rows)
     inner = edges.target >= 0
     sources, targets = edges.source[inner], edges.target[inner]
     if not len(sources):
@@ -34,16 +34,16 @@ def find_livelock(search: Search, halves: list[Rows], split: bool) -> Lasso | No
     for chosen in dict.fromkeys(component[is_blocked[component]].tolist()):
         members = component == chosen
         if not any(map(search.held_by_scenario, rows[members])):
-            return fair_cycle_in(numbers, members, edges.source, inner, targets, inside, edges)
+            return find_fair_cycle(numbers, members, edges.source, inner, targets, inside, edges)
     return None
 
 
 def _check_limits(search: Search) -> None:
     if search.watch.must_stop(search.states, search.transitions, 0, search.depth):
-        raise BrokenOff
+        raise Aborted
 
 
-def _candidates(search: Search, halves: list[Rows]) -> tuple[Array, Array, Array]:
+def _find_livelock_candidates(search: Search, halves: list[StateStore]) -> tuple[Array, Array, Array]:
     """Return the states that refuse a send and have progress steps, none of which changes a causal past.
 
     The arrays hold their numbers in ascending order, their state vectors, and their refused sends as packed bits.
@@ -65,7 +65,7 @@ def _candidates(search: Search, halves: list[Rows]) -> tuple[Array, Array, Array
     return numbers[order], rows[order], refused[order]
 
 
-def _progress_edges(search: Search, rows: Array) -> Edges:
+def _collect_progress_edges(search: Search, rows: Array) -> Edges:
     """Return the progress steps between the candidate states, by index; target -1 is any other state."""
     index_of = {row.tobytes(): index for index, row in enumerate(rows)}
     system, blocks = search.space.system, []
@@ -75,7 +75,7 @@ def _progress_edges(search: Search, rows: Array) -> Edges:
         target = np.array([index_of.get(row.tobytes(), -1) for row in after], np.int64)
         blocks.append((begin + source, target, action))
     source, target, action = map(np.concatenate, zip(*blocks, strict=True))
-    place = action // ALTERNATIVES - system.processes * system.width
+    place = action // MAX_ALTERNATIVES - system.processes * system.width
     packet = (place - 3 * system.processes - 1) // 3
     duty = np.where(packet < 0, -1 - place, rows[source, system.head + np.maximum(packet, 0)])
     return Edges(source, target, action, duty, np.array([len(source)]))

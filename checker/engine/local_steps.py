@@ -12,17 +12,24 @@ from typing import NamedTuple
 
 import numpy as np
 
-from .arrays import DOWN, Array
+from .arrays import CRASHED_ID, Array
 from .compiled import inlined, kernel
-from .interning import held_after, intern_local, intern_packet
-from .local_verdicts import CAUSAL_ORDER, NEEDLESS_DELAY, TWICE, holds_needlessly, judge_local, judge_packet
-from .message_lookup import find_event, has_name
+from .interning import intern_local, intern_packet, update_held
+from .local_verdicts import (
+    CAUSAL_ORDER,
+    INTEGRITY,
+    NEEDLESS_DELAY,
+    check_packet_facts,
+    check_state_facts,
+    delays_needlessly,
+)
+from .message_lookup import find_event, matches_id
 from .pasts import (
     has_happened,
     intern_past,
     intern_send,
+    is_deliverable,
     is_delivered,
-    is_due,
     past_after_delivery,
     past_after_internal,
     past_after_send,
@@ -33,7 +40,7 @@ WAITS_NEEDLESSLY = -2
 """Stored in place of a step number when the model makes a packet wait."""
 
 UNKNOWN = -1
-ASKED = -2
+REQUESTED = -2
 NONE = -3
 """Values of `LocalStates.sends`, `internal` and `fault` that are not step numbers."""
 
@@ -42,7 +49,7 @@ IN_ORDER = -2
 
 SENDING = 0
 RECEIVING = 1
-BY_ITSELF = 2
+INTERNAL = 2
 
 UNKNOWN_MESSAGE = 1
 UNKNOWN_EVENT = 2
@@ -51,7 +58,7 @@ NOT_ADDRESSED = 4
 """Codes of `StepRules.error`."""
 
 
-class Rules(NamedTuple):
+class StepRules(NamedTuple):
     """The settings needed to build a local step.
 
     `dest_bits`: each destination set as a bit mask. `per_process`: the most messages of one sender. `judge_facts`:
@@ -82,7 +89,7 @@ def is_addressed(rules, sends, event, process):
     return (rules.dest_bits[sends.dests[event]] >> np.uint64(process)) & np.uint64(1) != np.uint64(0)
 
 
-class Work(NamedTuple):
+class StepBatch(NamedTuple):
     """A batch of local steps to build, one entry for each call of the model.
 
     `hand`: the send event of the received message, or 0. `kind`: SENDING, RECEIVING or INTERNAL. `dests`: the
@@ -99,8 +106,8 @@ class Work(NamedTuple):
 
 
 @inlined
-def enter_step(
-    local, hand, kind, answer, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied,
+def build_step(
+    local, current, kind, answer, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied,
     copies, steps, local_packets, rules, state_facts, packet_facts,
 ):  # fmt: skip
     """Build the step from `local` for the alternative `answer` of a model call; return whether another follows.
@@ -117,14 +124,14 @@ def enter_step(
         rules.error[1] = owner
         depends = 0
     if kind == SENDING:
-        past = past_after_send(pasts, sends, timelines, rules.dest_bits, per_process, past, hand)
-    elif kind == BY_ITSELF and depends >= 0:
+        past = past_after_send(pasts, sends, timelines, rules.dest_bits, per_process, past, current)
+    elif kind == INTERNAL and depends >= 0:
         past = past_after_internal(pasts, timelines, sends, per_process, past, depends)
     items = locals.held[local]
     first = answers.first_delivered[answer]
     for place in range(first, first + answers.delivered[answer]):
         message = delivered.items[place]
-        event = find_event(pasts, sends, held, items, past, hand, messages, message, rules, kind != SENDING)
+        event = find_event(pasts, sends, held, items, past, current, messages, message, rules, kind != SENDING)
         if event <= 0:
             rules.error[0] = UNKNOWN_MESSAGE if event == 0 else OTHER_DESTINATIONS
             rules.error[1] = owner
@@ -134,8 +141,8 @@ def enter_step(
             rules.error[0] = NOT_ADDRESSED
             rules.error[1] = owner
         if is_stray or is_delivered(pasts, sends, per_process, past, event):
-            flags |= TWICE
-        elif not is_due(pasts, sends, past, event):
+            flags |= INTEGRITY
+        elif not is_deliverable(pasts, sends, past, event):
             flags |= CAUSAL_ORDER
         own = 0 if depends == IN_ORDER else -1 if kind == SENDING else depends
         past = past_after_delivery(pasts, sends, timelines, rules.dest_bits, per_process, past, event, own)
@@ -145,18 +152,18 @@ def enter_step(
         for place in range(answers.first[answer], answers.first[answer] + answers.length[answer]):
             copy = copied.items[place]
             message = copies.message[copy]
-            if copies.to[copy] == owner and message >= 0 and has_name(sends, hand, messages, message):
+            if copies.to[copy] == owner and message >= 0 and matches_id(sends, current, messages, message):
                 arrives = False  # the own copy stays in transit
-    if arrives and hand > 0 and is_addressed(rules, sends, hand, owner):
-        added = hand
+    if arrives and current > 0 and is_addressed(rules, sends, current, owner):
+        added = current
     if items > 0 or added > 0:
-        items = held_after(held, pasts, sends, per_process, items, past, added)
+        items = update_held(held, pasts, sends, per_process, items, past, added)
     size = locals.size[0]
     new = intern_local(locals, pasts, sends, answers.state[answer], past, items, locals.earlier[local])
     if locals.size[0] > size:
         if rules.judge_facts:
-            locals.flags[new] = judge_local(pasts, sends, state_facts, new, locals)
-        if not rules.has_internal and holds_needlessly(
+            locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
+        if not rules.has_internal and delays_needlessly(
             pasts, sends, held, locals, new, answers, -1, delivered, messages
         ):
             locals.flags[new] |= NEEDLESS_DELAY
@@ -170,7 +177,7 @@ def enter_step(
         event = 0
         if message >= 0:
             event = find_event(
-                pasts, sends, held, locals.held[local], past, hand, messages, message, rules, np.bool_(False)
+                pasts, sends, held, locals.held[local], past, current, messages, message, rules, np.bool_(False)
             )
             if event <= 0:
                 rules.error[0] = UNKNOWN_MESSAGE if event == 0 else OTHER_DESTINATIONS
@@ -181,7 +188,7 @@ def enter_step(
             packets, sends, per_process, pasts.newest.shape[1], event, copy, copies.sender[copy], copies.to[copy]
         )
         if rules.judge_facts and packets.size[0] > size and event > 0:
-            packets.flags[packet] = judge_packet(pasts, sends, rules.dest_bits, packet_facts, packet, packets)
+            packets.flags[packet] = check_packet_facts(pasts, sends, rules.dest_bits, packet_facts, packet, packets)
         flags |= packets.flags[packet]
         local_packets.items[local_packets.size[0]] = packet
         local_packets.size[0] += 1
@@ -194,7 +201,7 @@ def enter_step(
 
 
 @kernel
-def enter_start(model, process, pasts, sends, locals, rules, state_facts):
+def intern_start(model, process, pasts, sends, locals, rules, state_facts):
     """Intern the initial local state of a process. Initial states must be interned before all others."""
     new = pasts.size[0]
     pasts.owner[new] = process
@@ -206,13 +213,13 @@ def enter_start(model, process, pasts, sends, locals, rules, state_facts):
     past = intern_past(pasts)
     local = intern_local(locals, pasts, sends, model, past, 0, 0)
     if rules.judge_facts:
-        locals.flags[local] = judge_local(pasts, sends, state_facts, local, locals)
+        locals.flags[local] = check_state_facts(pasts, sends, state_facts, local, locals)
     locals.reached[local] = 1
     return local
 
 
 @kernel
-def enter_steps(
+def build_steps(
     work, begin, end, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied, copies,
     steps, local_packets, rules, state_facts, packet_facts,
 ):  # fmt: skip
@@ -225,44 +232,44 @@ def enter_steps(
         work.result[index] = steps.size[0]
         more = True
         while more:
-            hand = work.hand[index]
+            current = work.hand[index]
             if work.kind[index] == SENDING:
-                hand = np.int64(
+                current = np.int64(
                     intern_send(
                         pasts, sends, timelines, locals.past[local], work.dests[index],
                         answers.depends[answer], locals.earlier[local],
                     )
                 )  # fmt: skip
-            more = enter_step(
-                local, hand, work.kind[index], answer, pasts, sends, timelines, held, locals, packets, answers,
+            more = build_step(
+                local, current, work.kind[index], answer, pasts, sends, timelines, held, locals, packets, answers,
                 delivered, messages, copied, copies, steps, local_packets, rules, state_facts, packet_facts,
             )  # fmt: skip
             answer += 1
 
 
 @kernel
-def judge_held(wanted, internal_answers, pasts, sends, held, locals, answers, delivered, messages):
+def flag_needless_delays(wanted, internal_answers, pasts, sends, held, locals, answers, delivered, messages):
     """Flag the local states that hold back a message needlessly, now that their internal steps are known."""
     for index in range(len(wanted)):
         local = wanted[index]
         answer = internal_answers[index]
-        if holds_needlessly(pasts, sends, held, locals, local, answers, answer, delivered, messages):
+        if delays_needlessly(pasts, sends, held, locals, local, answers, answer, delivered, messages):
             locals.flags[local] |= NEEDLESS_DELAY
 
 
 @kernel
-def complete_faults(wanted, starts, pasts, sends, locals, steps, rules, state_facts):
+def build_fault_steps(wanted, starts, pasts, sends, locals, steps, rules, state_facts):
     """Build the step in which each local state crashes, or restarts in its model state from `starts`."""
     for index in range(len(wanted)):
         local = wanted[index]
         past = locals.past[local]
-        if locals.model[local] == DOWN:
+        if locals.model[local] == CRASHED_ID:
             start = starts[pasts.owner[past]]
             new = intern_local(locals, pasts, sends, start, past, 0, locals.sent[local])
             if rules.judge_facts:
-                locals.flags[new] = judge_local(pasts, sends, state_facts, new, locals)
+                locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
         else:
-            new = intern_local(locals, pasts, sends, np.int32(DOWN), past, 0, locals.earlier[local])
+            new = intern_local(locals, pasts, sends, np.int32(CRASHED_ID), past, 0, locals.earlier[local])
         step = steps.size[0]
         steps.next[step] = new
         steps.flags[step] = locals.flags[new]
@@ -273,7 +280,7 @@ def complete_faults(wanted, starts, pasts, sends, locals, steps, rules, state_fa
 
 
 @kernel
-def complete_joints(wanted, answers, joints, joint_steps, states, more, pasts, sends, locals, rules, state_facts):
+def build_joint_steps(wanted, answers, joints, joint_steps, states, more, pasts, sends, locals, rules, state_facts):
     """Build the joint steps of the joint states `wanted`. `answers` has their first indices in `states`, or -1."""
     for index in range(len(wanted)):
         joint = wanted[index]
@@ -290,7 +297,7 @@ def complete_joints(wanted, answers, joints, joint_steps, states, more, pasts, s
                     locals.earlier[local],
                 )  # fmt: skip
                 if locals.size[0] > size and rules.judge_facts:
-                    locals.flags[new] = judge_local(pasts, sends, state_facts, new, locals)
+                    locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
                 joint_steps.next[step, process] = new
                 joint_steps.flags[step] |= locals.flags[new]
             joint_steps.more[step] = more[answer]

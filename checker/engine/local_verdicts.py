@@ -12,23 +12,23 @@ import numpy as np
 
 from ..incarnations import NAME_ONLY
 from .compiled import inlined, kernel
-from .message_lookup import has_name
-from .pasts import is_due, past_of_deliveries
+from .message_lookup import matches_id
+from .pasts import is_deliverable, past_of_deliveries
 
 CAUSAL_ORDER = 1
 NEEDLESS_DELAY = 2
-STUCK = 4
+DEADLOCK = 4
 STATE_MISSING = 8
 STATE_REDUNDANT = 16
 PACKET_MISSING = 32
 PACKET_REDUNDANT = 64
-TWICE = 128
-USER = 256
+INTEGRITY = 128
+FIRST_USER_BIT = 256
 """The first bit for a user's own properties."""
 
 
 @inlined
-def judge_local(pasts, sends, facts, local, locals):
+def check_state_facts(pasts, sends, facts, local, locals):
     """Return the Minimality bits of a local state: its asserted facts against those that its past requires."""
     past = locals.past[local]
     model = locals.model[local]
@@ -46,7 +46,7 @@ def judge_local(pasts, sends, facts, local, locals):
 
 
 @kernel
-def judge_packet(pasts, sends, dest_bits, facts, packet, packets):
+def check_packet_facts(pasts, sends, dest_bits, facts, packet, packets):
     """Return the Minimality bits of a packet. Facts about its message's other destinations are not required."""
     event = packets.event[packet]
     past = sends.past[event]
@@ -69,7 +69,7 @@ def judge_packet(pasts, sends, dest_bits, facts, packet, packets):
 
 
 @inlined
-def holds_needlessly(pasts, sends, held, locals, local, answers, answer, delivered, messages):
+def delays_needlessly(pasts, sends, held, locals, local, answers, answer, delivered, messages):
     """Return whether the process holds a deliverable message that none of its internal steps delivers.
 
     `answer` is the first alternative of the internal steps, or -1.
@@ -78,14 +78,14 @@ def holds_needlessly(pasts, sends, held, locals, local, answers, answer, deliver
     item = locals.held[local]
     while item > 0:
         event = held.event[item]
-        if is_due(pasts, sends, past, event):
+        if is_deliverable(pasts, sends, past, event):
             ready = False
             alternative = answer
             while alternative >= 0:
                 first = answers.first_delivered[alternative]
                 for place in range(first, first + answers.delivered[alternative]):
                     message = delivered.items[place]
-                    if has_name(sends, event, messages, message) and (
+                    if matches_id(sends, event, messages, message) and (
                         messages.tag[message] == NAME_ONLY or messages.dests[message] == sends.dests[event]
                     ):
                         ready = True

@@ -18,7 +18,7 @@ WRONG_DESTINATIONS = -1
 
 
 @inlined
-def has_name(sends, event, messages, message):
+def matches_id(sends, event, messages, message):
     """Return whether a send has the message's sender and number, and its incarnation if the message has one."""
     return (
         sends.sender[event] == messages.sender[message]
@@ -28,15 +28,15 @@ def has_name(sends, event, messages, message):
 
 
 @kernel
-def search_event(pasts, sends, held, items, past, hand, messages, message, rules, delivers):
+def find_best_event(pasts, sends, held, items, past, in_step, messages, message, rules, delivers):
     """Return the best match for `find_event` among the current message, the arrivals and both causal pasts."""
     sender = messages.sender[message]
     if not 0 <= sender < pasts.newest.shape[1]:
         return 0
     best, best_key = 0, 0
-    current, item = np.int64(hand), np.int64(items)
+    current, item = np.int64(in_step), np.int64(items)
     mine = np.int64(pasts.newest[past, sender])
-    carried = np.int64(pasts.newest[sends.past[hand], sender] if hand > 0 else 0)
+    carried = np.int64(pasts.newest[sends.past[in_step], sender] if in_step > 0 else 0)
     while current > 0 or item > 0 or mine > 0 or carried > 0:
         if current > 0:
             event, rank, current = current, CURRENT, 0
@@ -46,7 +46,7 @@ def search_event(pasts, sends, held, items, past, hand, messages, message, rules
             event, rank, mine = mine, IN_PAST, np.int64(pasts.newest[sends.past[mine], sender])
         else:
             event, rank, carried = carried, IN_PAST, np.int64(pasts.newest[sends.past[carried], sender])
-        if not has_name(sends, event, messages, message):
+        if not matches_id(sends, event, messages, message):
             continue
         if messages.tag[message] == NAME_ONLY:
             fits = (rules.dest_bits[sends.dests[event]] >> np.uint64(pasts.owner[past])) & np.uint64(1) != np.uint64(0)
@@ -67,13 +67,17 @@ def search_event(pasts, sends, held, items, past, hand, messages, message, rules
 
 
 @inlined
-def find_event(pasts, sends, held, items, past, hand, messages, message, rules, delivers):
+def find_event(pasts, sends, held, items, past, in_step, messages, message, rules, delivers):
     """Return the send event that `message` refers to, 0 if there is none, or WRONG_DESTINATIONS.
 
     `in_step` is the event that the step sends or receives, or 0; `items` lists the arrivals. `delivers`: the message is
     delivered by a step other than a send.
     """
-    is_current = hand > 0 and has_name(sends, hand, messages, message) and messages.dests[message] == sends.dests[hand]
+    is_current = (
+        in_step > 0
+        and matches_id(sends, in_step, messages, message)
+        and messages.dests[message] == sends.dests[in_step]
+    )
     if is_current and (items == 0 or not delivers):
-        return np.int64(hand)
-    return search_event(pasts, sends, held, items, past, hand, messages, message, rules, delivers)
+        return np.int64(in_step)
+    return find_best_event(pasts, sends, held, items, past, in_step, messages, message, rules, delivers)

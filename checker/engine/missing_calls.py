@@ -9,19 +9,19 @@ from __future__ import annotations
 
 import numpy as np
 
-from .arrays import DOWN, pair_key, place_of
+from .arrays import CRASHED_ID, find_slot, pair_key
 from .compiled import kernel, prefetch
-from .local_steps import ASKED, UNKNOWN, WAITS
+from .local_steps import REQUESTED, UNKNOWN, WAITS
 from .step_batches import next_number, send_key
 
 
 @kernel
-def distinct_missing(missing, known_steps, locals):
+def deduplicate_missing(missing, known_steps, locals):
     """Remove duplicates from the lists of receipts, sends and internal steps in `missing`, in place."""
     kept = 0
     for index in range(missing.pair_count[0]):
         key = pair_key(missing.pairs[index, 0], missing.pairs[index, 1])
-        place = place_of(known_steps.keys, key)
+        place = find_slot(known_steps.keys, key)
         if known_steps.keys[place] == np.uint64(0):
             known_steps.keys[place] = key
             known_steps.size[0] += 1
@@ -33,7 +33,7 @@ def distinct_missing(missing, known_steps, locals):
     for index in range(missing.local_count[0]):
         local = missing.locals[index]
         if locals.sends[local] == UNKNOWN:
-            locals.sends[local] = ASKED
+            locals.sends[local] = REQUESTED
             missing.locals[kept] = local
             kept += 1
     missing.local_count[0] = kept
@@ -41,14 +41,14 @@ def distinct_missing(missing, known_steps, locals):
     for index in range(missing.other_count[0]):
         local = missing.others[index]
         if locals.internal[local] == UNKNOWN:
-            locals.internal[local] = ASKED
+            locals.internal[local] = REQUESTED
             missing.others[kept] = local
             kept += 1
     missing.other_count[0] = kept
 
 
 @kernel
-def unanswered_receives(pairs, count, locals, packets, answered, wanted):
+def list_new_receives(pairs, count, locals, packets, answered, wanted):
     """Write into `wanted` the distinct uncached (model state, copy) calls among the first `count` pairs. Mark them as
     requested in `answered`, and return their number."""
     found = 0
@@ -56,8 +56,8 @@ def unanswered_receives(pairs, count, locals, packets, answered, wanted):
         model = locals.model[pairs[index, 0]]
         copy = packets.copy[pairs[index, 1]]
         key = pair_key(model, copy)
-        place = place_of(answered.keys, key)
-        if model != DOWN and answered.keys[place] == np.uint64(0):
+        place = find_slot(answered.keys, key)
+        if model != CRASHED_ID and answered.keys[place] == np.uint64(0):
             answered.keys[place] = key
             answered.values[place] = WAITS
             answered.size[0] += 1
@@ -68,7 +68,7 @@ def unanswered_receives(pairs, count, locals, packets, answered, wanted):
 
 
 @kernel
-def unanswered_in_rows(even, odd, numbers, head, locals, packets, answered, wanted):
+def list_new_receives_in_level(even, odd, numbers, head, locals, packets, answered, wanted):
     """Like `list_new_receives`, for all packets in transit in these states of a level (see `expand_states`).
 
     Stops before `wanted` can overflow. Returns how many calls it listed, and how many states it read.
@@ -88,8 +88,8 @@ def unanswered_in_rows(even, odd, numbers, head, locals, packets, answered, want
                 break
             model = locals.model[row[packets.to[packet]]]
             key = pair_key(model, packets.copy[packet])
-            place = place_of(answered.keys, key)
-            if answered.keys[place] == np.uint64(0) and model != DOWN:
+            place = find_slot(answered.keys, key)
+            if answered.keys[place] == np.uint64(0) and model != CRASHED_ID:
                 answered.keys[place] = key
                 answered.values[place] = WAITS
                 answered.size[0] += 1
@@ -100,7 +100,7 @@ def unanswered_in_rows(even, odd, numbers, head, locals, packets, answered, want
 
 
 @kernel
-def unanswered_sends(wanted_locals, count, locals, pasts, choices, answered, wanted):
+def list_new_sends(wanted_locals, count, locals, pasts, choices, answered, wanted):
     """Like `list_new_receives`, for every destination set that the owner of each local state may choose."""
     found = 0
     width = choices.shape[1]
@@ -110,10 +110,10 @@ def unanswered_sends(wanted_locals, count, locals, pasts, choices, answered, wan
         owner = pasts.owner[locals.past[local]]
         number = next_number(locals, local)
         for choice in range(width):
-            if choices[owner, choice] < 0 or model == DOWN:
+            if choices[owner, choice] < 0 or model == CRASHED_ID:
                 continue
             key = send_key(model, number, owner, choice, choices)
-            place = place_of(answered.keys, key)
+            place = find_slot(answered.keys, key)
             if answered.keys[place] == np.uint64(0):
                 answered.keys[place] = key
                 answered.values[place] = WAITS
@@ -127,15 +127,15 @@ def unanswered_sends(wanted_locals, count, locals, pasts, choices, answered, wan
 
 
 @kernel
-def put_receive_answers(answered, wanted, values):
+def cache_receive_results(answered, wanted, values):
     """Cache the results of the calls that `list_new_receives` listed."""
     for index in range(len(wanted)):
-        answered.values[place_of(answered.keys, pair_key(wanted[index, 0], wanted[index, 1]))] = values[index]
+        answered.values[find_slot(answered.keys, pair_key(wanted[index, 0], wanted[index, 1]))] = values[index]
 
 
 @kernel
-def put_send_answers(answered, wanted, values, choices):
+def cache_send_results(answered, wanted, values, choices):
     """Cache the results of the calls that `list_new_sends` listed."""
     for index in range(len(wanted)):
         key = send_key(wanted[index, 0], wanted[index, 2], wanted[index, 1], wanted[index, 3], choices)
-        answered.values[place_of(answered.keys, key)] = values[index]
+        answered.values[find_slot(answered.keys, key)] = values[index]

@@ -19,27 +19,27 @@ from ..calls import ModelCalls
 from ..errors import ModelError
 from ..identity import freeze
 from ..incarnations import tag_of
-from .arrays import Answers, Array, Facts, Messages, Pool, append, reserve
+from .arrays import Array, CallResults, FactMasks, Messages, Pool, append, reserve
 from .local_steps import Copies
-from .successors import ALTERNATIVES
+from .successors import MAX_ALTERNATIVES
 
 Value = TypeVar("Value", bound=Hashable)
 
-COLUMNS = len(Answers._fields) - 1
+COLUMNS = len(CallResults._fields) - 1
 """The number of integers that one alternative occupies in `CallResults`."""
 
 BITS = [np.uint64(1 << bit) for bit in range(64)]
 
 
-class _Down(StrEnum):
+class _Crashed(StrEnum):
     crashed = "crashed"
 
 
-CRASHED = _Down.crashed
+CRASHED = _Crashed.crashed
 """The model state of a crashed process, number `CRASHED_ID`. Test with `is`: a model may use the same string."""
 
 
-class Sizes(NamedTuple):
+class TableSizes(NamedTuple):
     """A snapshot of the lengths of the tables in `ResultStore`."""
 
     states: int
@@ -50,7 +50,7 @@ class Sizes(NamedTuple):
     delivered: int
 
 
-class Known(NamedTuple):
+class InternedValues(NamedTuple):
     """The model states, copies and messages interned since a snapshot, in the order of their numbers."""
 
     states: list[State]
@@ -58,7 +58,7 @@ class Known(NamedTuple):
     messages: list[Message]
 
 
-class Block(NamedTuple):
+class ResultBlock(NamedTuple):
     """The worker process's results for one block of calls.
 
     `values` has the first alternative of each call, and `marks` the label coverage. Indices start at 0 in every block.
@@ -71,18 +71,18 @@ class Block(NamedTuple):
     marks: dict[bytes, int]
 
 
-class Part(NamedTuple):
+class WorkerReply(NamedTuple):
     """Everything that the worker process returns for one batch.
 
     `new`: the values that it interned. `most`: the most alternatives, deliveries and packets in one result.
     """
 
-    new: Known
+    new: InternedValues
     most: tuple[int, int, int]
-    blocks: list[Block]
+    blocks: list[ResultBlock]
 
 
-class ModelAnswers:
+class ResultStore:
     """The results of all model calls so far. The arrays are up to date after `flush`."""
 
     def __init__(
@@ -91,27 +91,27 @@ class ModelAnswers:
         """`sets` are the destination sets by number."""
         self.calls = calls
         self.bounds = bounds
-        self.judge_facts = judge_facts
+        self.check_facts = judge_facts
         self.states: list[State] = [CRASHED]
         self.copies: list[Packet | Signal] = []
         self.messages: list[Message] = []
         self.no_dependency = -1
         """The entry of `CallResults.depends` for a step without `depends_on`; see `track_delivery_order`."""
-        self.most_alternatives = 1
-        self.most_delivered = 1
-        self.most_transmitted = 1
+        self.max_alternatives = 1
+        self.max_delivered = 1
+        self.max_transmitted = 1
         self._state_numbers: dict[Hashable, int] = {}
         self._copy_numbers: dict[Hashable, int] = {}
         self._message_numbers: dict[Hashable, int] = {}
         self._set_numbers = {dests: number for number, dests in enumerate(sets)}
-        self.answers = Answers(_none(), _none(), _none(), _none(), _none(), _none(), _none(), _size())
-        self.copied = Pool(_none(), _size())
-        self.delivered = Pool(_none(), _size())
-        self.copy_table = Copies(_none(), _none(), _none(), _size())
-        self.message_table = Messages(_none(), _none(), _none(), _none(), _size())
+        self.answers = CallResults(_empty(), _empty(), _empty(), _empty(), _empty(), _empty(), _empty(), _counter())
+        self.copied = Pool(_empty(), _counter())
+        self.delivered = Pool(_empty(), _counter())
+        self.copy_table = Copies(_empty(), _empty(), _empty(), _counter())
+        self.message_table = Messages(_empty(), _empty(), _empty(), _empty(), _counter())
         masks = (0, bounds.processes, words)
-        self.state_facts = Facts(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _size())
-        self.copy_facts = Facts(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _size())
+        self.state_facts = FactMasks(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _counter())
+        self.copy_facts = FactMasks(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _counter())
         self._store_facts(self.state_facts, ())
         self._flushed: tuple[int, ...] = (0, 0, 0)
         self._new = array("i")
@@ -122,8 +122,8 @@ class ModelAnswers:
         """Store the result of one call; return the index of its first alternative in `answers`, or -1 if none."""
         if not alternatives:
             return -1
-        if len(alternatives) > self.most_alternatives:
-            self._count_alternatives(len(alternatives))
+        if len(alternatives) > self.max_alternatives:
+            self._update_max_alternatives(len(alternatives))
         first, copied, delivered = self._flushed
         first += len(self._new) // COLUMNS
         last = alternatives[-1]
@@ -131,7 +131,7 @@ class ModelAnswers:
             state, packets, messages, depends, _ = step
             self._new.fromlist(
                 [
-                    self.number_of_state(state),
+                    self.intern_state(state),
                     0 if step is last else 1,
                     self.no_dependency if depends is None else depends,
                     copied + len(self._new_copied),
@@ -141,25 +141,25 @@ class ModelAnswers:
                 ]
             )
             if packets:
-                if len(packets) > self.most_transmitted:
-                    self.most_transmitted = len(packets)
-                self._new_copied += map(self._number_of_copy, packets)
+                if len(packets) > self.max_transmitted:
+                    self.max_transmitted = len(packets)
+                self._new_copied += map(self._intern_copy, packets)
             if messages:
-                if len(messages) > self.most_delivered:
-                    self.most_delivered = len(messages)
+                if len(messages) > self.max_delivered:
+                    self.max_delivered = len(messages)
                 for message in messages:
-                    self._new_delivered.append(self._number_of_message(message))
+                    self._new_delivered.append(self._intern_message(message))
         return first
 
     def store_joint(self, alternatives: Sequence[Joint]) -> list[list[int]]:
         """Intern the model states of each alternative of a joint step, and return their numbers."""
-        self._count_alternatives(len(alternatives))
-        return [[self.number_of_state(state) for state in joint.states] for joint in alternatives]
+        self._update_max_alternatives(len(alternatives))
+        return [[self.intern_state(state) for state in joint.states] for joint in alternatives]
 
-    def _count_alternatives(self, count: int) -> None:
-        if count > ALTERNATIVES:
-            raise ModelError(f"{self.calls.loaded.name}: more than {ALTERNATIVES} alternatives in one step")
-        self.most_alternatives = max(self.most_alternatives, count)
+    def _update_max_alternatives(self, count: int) -> None:
+        if count > MAX_ALTERNATIVES:
+            raise ModelError(f"{self.calls.loaded.name}: more than {MAX_ALTERNATIVES} alternatives in one step")
+        self.max_alternatives = max(self.max_alternatives, count)
 
     def flush(self) -> None:
         """Bring the arrays up to date."""
@@ -169,10 +169,10 @@ class ModelAnswers:
         append(self.answers, *np.array(self._new, np.int32).reshape(-1, COLUMNS).T)
         append(self.copied, np.array(self._new_copied, np.int32))
         append(self.delivered, np.array(self._new_delivered, np.int32))
-        self._forget_new()
+        self._clear_pending()
         self._flushed = tuple(int(table.size[0]) for table in (self.answers, self.copied, self.delivered))
         new = self.copies[int(self.copy_table.size[0]) :]
-        carried = [self._number_of_message(c.message) if isinstance(c, Packet) else -1 for c in new]
+        carried = [self._intern_message(c.message) if isinstance(c, Packet) else -1 for c in new]
         append(self.copy_table, _ints([c.sender - 1 for c in new]), _ints([c.to - 1 for c in new]), _ints(carried))
         named = self.messages[int(self.message_table.size[0]) :]
         dests = _ints([self._set_numbers.get(m.dests, -1) for m in named])
@@ -180,30 +180,30 @@ class ModelAnswers:
         append(self.message_table, senders, numbers, dests, _ints([tag_of(m) for m in named]))
 
     @property
-    def sizes(self) -> Sizes:
+    def sizes(self) -> TableSizes:
         """The current lengths of the tables. Call `flush` first."""
-        return Sizes(
+        return TableSizes(
             len(self.states), len(self.copies), len(self.messages), int(self.answers.size[0]),
             int(self.copied.size[0]), int(self.delivered.size[0]),
         )  # fmt: skip
 
-    def known_since(self, base: Sizes) -> Known:
+    def interned_since(self, base: TableSizes) -> InternedValues:
         """Return the values interned since the snapshot `base`."""
-        return Known(self.states[base.states :], self.copies[base.copies :], self.messages[base.messages :])
+        return InternedValues(self.states[base.states :], self.copies[base.copies :], self.messages[base.messages :])
 
-    def put_since(self, base: Sizes, known: Known) -> None:
+    def replace_since(self, base: TableSizes, known: InternedValues) -> None:
         """Drop the values interned since the snapshot `base`, and intern `known` instead."""
-        _forget(self.states, self._state_numbers, base.states)
-        _forget(self.copies, self._copy_numbers, base.copies)
-        _forget(self.messages, self._message_numbers, base.messages)
+        _truncate(self.states, self._state_numbers, base.states)
+        _truncate(self.copies, self._copy_numbers, base.copies)
+        _truncate(self.messages, self._message_numbers, base.messages)
         for state in known.states:
-            self.number_of_state(state)
+            self.intern_state(state)
         for copy in known.copies:
-            self._number_of_copy(copy)
+            self._intern_copy(copy)
         for message in known.messages:
-            self._number_of_message(message)
+            self._intern_message(message)
 
-    def block_of(self, values: list[int]) -> Block:
+    def take_block(self, values: list[int]) -> ResultBlock:
         """Move the results stored since the last block into a new block.
 
         `values` has the first alternative of each call. Interned values keep their numbers until `replace_since`.
@@ -213,67 +213,67 @@ class ModelAnswers:
         answers[:, 3] -= copied
         answers[:, 5] -= delivered
         entries = _ints([value - first if value >= 0 else value for value in values])
-        block = Block(answers, _ints(self._new_copied), _ints(self._new_delivered), entries, self.calls.marks)
-        self._forget_new()
+        block = ResultBlock(answers, _ints(self._new_copied), _ints(self._new_delivered), entries, self.calls.marks)
+        self._clear_pending()
         self.calls.forget_marks()
         return block
 
-    def _forget_new(self) -> None:
+    def _clear_pending(self) -> None:
         self._new = array("i")
         self._new_copied.clear()
         self._new_delivered.clear()
 
-    def part_since(self, base: Sizes, blocks: list[Block]) -> Part:
+    def build_reply(self, base: TableSizes, blocks: list[ResultBlock]) -> WorkerReply:
         """Pack `blocks` together with the values interned since the snapshot `base`."""
-        most = (self.most_alternatives, self.most_delivered, self.most_transmitted)
-        return Part(self.known_since(base), most, blocks)
+        most = (self.max_alternatives, self.max_delivered, self.max_transmitted)
+        return WorkerReply(self.interned_since(base), most, blocks)
 
-    def enter(self, part: Part, base: Sizes) -> list[int]:
+    def merge_reply(self, reply: WorkerReply, base: TableSizes) -> list[int]:
         """Merge the results that the worker process computed since the snapshot `base`.
 
         Returns the local index of each call's first alternative. New values are numbered in the order of first use.
         """
         self.flush()
         now = self.sizes
-        answers, copied, delivered, values = _joined(part.blocks)
-        answers[:, 0] = _numbered(answers[:, 0], base.states, part.new.states, self.number_of_state)
+        answers, copied, delivered, values = _concatenate_blocks(reply.blocks)
+        answers[:, 0] = _renumber(answers[:, 0], base.states, reply.new.states, self.intern_state)
         answers[:, 3] += now.copied
         answers[:, 5] += now.delivered
         append(self.answers, *answers.T)
-        append(self.copied, _numbered(copied, base.copies, part.new.copies, self._number_of_copy))
-        append(self.delivered, _numbered(delivered, base.messages, part.new.messages, self._number_of_message))
+        append(self.copied, _renumber(copied, base.copies, reply.new.copies, self._intern_copy))
+        append(self.delivered, _renumber(delivered, base.messages, reply.new.messages, self._intern_message))
         self.flush()
-        most = (self.most_alternatives, self.most_delivered, self.most_transmitted)
-        self.most_alternatives, self.most_delivered, self.most_transmitted = map(max, most, part.most)
-        for block in part.blocks:
+        most = (self.max_alternatives, self.max_delivered, self.max_transmitted)
+        self.max_alternatives, self.max_delivered, self.max_transmitted = map(max, most, reply.most)
+        for block in reply.blocks:
             self.calls.add_marks(block.marks)
         return [value + now.answers if value >= 0 else value for value in values.tolist()]
 
-    def number_of_state(self, state: State) -> int:
+    def intern_state(self, state: State) -> int:
         """Return the number of a model state, adding it if it is new."""
         number = self._state_numbers.setdefault(freeze(state), len(self.states))
         if number == len(self.states):
             self.states.append(state)
-            if self.judge_facts:
+            if self.check_facts:
                 self._store_facts(self.state_facts, self.calls.facts_of_state(state))
         return number
 
-    def _number_of_copy(self, packet: Packet | Signal) -> int:
+    def _intern_copy(self, packet: Packet | Signal) -> int:
         number = self._copy_numbers.setdefault(freeze(packet), len(self.copies))
         if number == len(self.copies):
             self.copies.append(packet)
-            if self.judge_facts:
+            if self.check_facts:
                 facts = self.calls.facts_of_packet(packet) if isinstance(packet, Packet) else ()
                 self._store_facts(self.copy_facts, facts)
         return number
 
-    def _number_of_message(self, message: Message) -> int:
+    def _intern_message(self, message: Message) -> int:
         number = self._message_numbers.setdefault(freeze(message), len(self.messages))
         if number == len(self.messages):
             self.messages.append(message)
         return number
 
-    def _store_facts(self, facts: Facts, asserted: Iterable[Fact] | None) -> None:
+    def _store_facts(self, facts: FactMasks, asserted: Iterable[Fact] | None) -> None:
         number = int(facts.size[0])
         processes, per_process = self.bounds.processes, self.bounds.per_process
         if number == len(facts.strange):
@@ -289,16 +289,16 @@ class ModelAnswers:
         facts.size[0] += 1
 
 
-def _forget(values: list[Value], numbers: dict[Hashable, int], begin: int) -> None:
+def _truncate(values: list[Value], numbers: dict[Hashable, int], begin: int) -> None:
     """Drop the interned values with numbers from `begin` on."""
     for value in values[begin:]:
         del numbers[freeze(value)]
     del values[begin:]
 
 
-def _joined(blocks: list[Block]) -> tuple[Array, Array, Array, Array]:
+def _concatenate_blocks(blocks: list[ResultBlock]) -> tuple[Array, Array, Array, Array]:
     """Concatenate the alternatives, copies, messages and first indices of all blocks."""
-    none = Block(np.zeros((0, COLUMNS), np.int32), _none(), _none(), _none(), {})
+    none = ResultBlock(np.zeros((0, COLUMNS), np.int32), _empty(), _empty(), _empty(), {})
     answers, copied, delivered, values = [none.answers], [none.copied], [none.delivered], [none.values]
     entries = first_copied = first_delivered = 0
     for block in blocks:
@@ -312,7 +312,7 @@ def _joined(blocks: list[Block]) -> tuple[Array, Array, Array, Array]:
     return np.concatenate(answers), np.concatenate(copied), np.concatenate(delivered), np.concatenate(values)
 
 
-def _numbered(numbers: Array, known: int, new: Sequence[Value], number_of: Callable[[Value], int]) -> Array:
+def _renumber(numbers: Array, known: int, new: Sequence[Value], number_of: Callable[[Value], int]) -> Array:
     """Translate the worker process's numbers into ours. Its number `known + i` means `new[i]`."""
     met, places = np.unique(numbers, return_index=True)
     in_turn = met[np.argsort(places)]
@@ -322,7 +322,7 @@ def _numbered(numbers: Array, known: int, new: Sequence[Value], number_of: Calla
     return here[numbers]
 
 
-def _none() -> Array:
+def _empty() -> Array:
     return np.zeros(0, np.int32)
 
 
@@ -330,5 +330,5 @@ def _ints(values: list[int]) -> Array:
     return np.array(values, np.int32)
 
 
-def _size() -> Array:
+def _counter() -> Array:
     return np.zeros(1, np.int64)

@@ -26,31 +26,31 @@ from numpy.typing import NDArray
 
 from ..errors import EnvironmentProblem
 
-HEAD = object.__basicsize__
+DATA_OFFSET = object.__basicsize__
 """The offset of the data pointer in a NumPy array object; the number of dimensions and the shape pointer follow.
 
 Every compiled NumPy extension relies on this layout (`PyArrayObject_fields`).
 """
 
-MOST_RESULTS = 8
+MAX_RESULTS = 8
 """The largest number of values that a kernel may return."""
 
-WORD = (1 << 64) - 1
+WORD_MASK = (1 << 64) - 1
 
 _bits, _float = struct.Struct("Q"), struct.Struct("d")
 
-Kinds = tuple[Any, ...]
+ArgumentTypes = tuple[Any, ...]
 """The argument types of a call, as a flat tuple.
 
 First comes the nesting: class and length for each tuple, None for any other value. Then come the class of each number,
 and the dtype and dimensions of each array.
 """
 
-_CALL = ctypes.CFUNCTYPE(ctypes.c_int32, *(ctypes.c_void_p,) * 4)
-_loading = threading.RLock()
+_ENTRY_TYPE = ctypes.CFUNCTYPE(ctypes.c_int32, *(ctypes.c_void_p,) * 4)
+_load_lock = threading.RLock()
 
 
-class Kept(NamedTuple):
+class CompiledKernel(NamedTuple):
     """A compiled kernel: its name, its result types and its native code. A single result type is not in a list."""
 
     name: str
@@ -58,28 +58,28 @@ class Kept(NamedTuple):
     code: bytes
 
 
-class Entry:
+class LoadedKernel:
     """The native code of one kernel for one combination of argument types, loaded and callable."""
 
-    def __init__(self, kept: Kept) -> None:
+    def __init__(self, compiled: CompiledKernel) -> None:
         """Load the code. Not thread-safe: the whole process shares one LLVM engine."""
-        self.kept = kept
-        engine = _engine()
-        engine.add_object_file(llvm.ObjectFileRef.from_data(kept.code))
+        self.compiled = compiled
+        engine = _llvm_engine()
+        engine.add_object_file(llvm.ObjectFileRef.from_data(compiled.code))
         engine.finalize_object()
-        self._call = _CALL(engine.get_function_address(kept.name))
+        self._call = _ENTRY_TYPE(engine.get_function_address(compiled.name))
 
     def __call__(self, words: array[int]) -> Any:
         """Call the kernel with marshalled arguments; return None, a number, or a tuple of numbers."""
-        results = (ctypes.c_uint64 * MOST_RESULTS)()
+        results = (ctypes.c_uint64 * MAX_RESULTS)()
         unused = ctypes.c_void_p()  # Numba's unused output slots for a return value and an exception
         failed = self._call(ctypes.addressof(unused), ctypes.addressof(unused), words.buffer_info()[0], results)
         if failed:
             raise RuntimeError(f"a kernel ended with status {failed}")
-        kinds = self.kept.results
-        if isinstance(kinds, str):
-            return _number(kinds, results[0])
-        return tuple(map(_number, kinds, results)) if kinds else None
+        types = self.compiled.results
+        if isinstance(types, str):
+            return _unmarshal_result(types, results[0])
+        return tuple(map(_unmarshal_result, types, results)) if types else None
 
 
 class Kernel:
@@ -87,7 +87,10 @@ class Kernel:
     numbers, Booleans, and tuples of these."""
 
     def __init__(
-        self, function: Callable[..., Any], inlined: bool, provide: Callable[[Kernel, tuple[Any, ...], Kinds], Entry]
+        self,
+        function: Callable[..., Any],
+        inlined: bool,
+        provide: Callable[[Kernel, tuple[Any, ...], ArgumentTypes], LoadedKernel],
     ) -> None:
         """Wrap `function`. An `inlined` kernel is compiled into each kernel that calls it.
 
@@ -95,9 +98,9 @@ class Kernel:
         """
         self.function = function
         self.inlined = inlined
-        self.source = _lines_of(function.__code__.co_filename)
+        self.source = _read_source(function.__code__.co_filename)
         """The lines of the function's file, as they were when the function was defined."""
-        self.entries: dict[Kinds, Entry] = {}
+        self.entries: dict[ArgumentTypes, LoadedKernel] = {}
         """The native code that this process has loaded, by argument types."""
         self._provide = provide
 
@@ -108,17 +111,17 @@ class Kernel:
 
     def __call__(self, *arguments: Any) -> Any:
         """Run the native code. Raises TypeError for arguments of unsupported types."""
-        kinds, words = taken_apart(arguments)
-        return (self.entries.get(kinds) or self._provided(arguments, kinds))(words)
+        types, words = marshal_arguments(arguments)
+        return (self.entries.get(types) or self._load(arguments, types))(words)
 
     def prepare(self, arguments: tuple[Any, ...]) -> None:
         """Load or compile the native code for arguments of these types, without calling it."""
-        self._provided(arguments, taken_apart(arguments)[0])
+        self._load(arguments, marshal_arguments(arguments)[0])
 
-    def _provided(self, arguments: tuple[Any, ...], kinds: Kinds) -> Entry:
-        with _loading:
-            entry = self.entries.get(kinds) or self._provide(self, arguments, kinds)
-            self.entries[kinds] = entry
+    def _load(self, arguments: tuple[Any, ...], types: ArgumentTypes) -> LoadedKernel:
+        with _load_lock:
+            entry = self.entries.get(types) or self._provide(self, arguments, types)
+            self.entries[types] = entry
         return entry
 
 
@@ -131,7 +134,7 @@ def prefetch(values: NDArray[Any], index: Any) -> None:
     """In a kernel, start loading `values[index]` into the processor's cache. The index may be out of range."""
 
 
-class Choice:
+class KernelDispatch:
     """A function for kernels that dispatches on the class of its first argument, a named tuple."""
 
     def __init__(self, name: str, parameters: tuple[str, ...]) -> None:
@@ -145,36 +148,36 @@ class Choice:
         return self.functions[type(arguments[0])](*arguments)
 
 
-def _lines_of(file: str) -> list[str]:
+def _read_source(file: str) -> list[str]:
     """Return the lines of a source file; an empty list if it cannot be read."""
     try:
-        return _lines_at(file, os.stat(file).st_mtime_ns)
+        return _read_source_cached(file, os.stat(file).st_mtime_ns)
     except (OSError, ValueError):
         return []
 
 
 @cache
-def _lines_at(file: str, time: int) -> list[str]:
+def _read_source_cached(file: str, time: int) -> list[str]:
     return Path(file).read_text("utf-8").splitlines()
 
 
-def taken_apart(arguments: tuple[Any, ...]) -> tuple[Kinds, array[int]]:
+def marshal_arguments(arguments: tuple[Any, ...]) -> tuple[ArgumentTypes, array[int]]:
     """Return the argument types, and the arguments as words. Raises TypeError for a non-contiguous array."""
-    kinds: list[Any] = []
+    types: list[Any] = []
     parts: list[Any] = []
     words: list[int] = []
-    _take_apart(arguments, kinds, parts)
+    _flatten_tuple(arguments, types, parts)
     for part in parts:
         if isinstance(part, ndarray):
             if not part.flags.c_contiguous:
                 raise TypeError("a kernel takes contiguous arrays only")
-            kinds.append(_dtype_name(part.dtype))
-            kinds.append(part.ndim)
+            types.append(_dtype_name(part.dtype))
+            types.append(part.ndim)
             words.append(id(part))
         else:
-            kinds.append(type(part))
-            words.append(_bits.unpack(_float.pack(part))[0] if isinstance(part, float) else int(part) & WORD)
-    return tuple(kinds), array("Q", words)
+            types.append(type(part))
+            words.append(_bits.unpack(_float.pack(part))[0] if isinstance(part, float) else int(part) & WORD_MASK)
+    return tuple(types), array("Q", words)
 
 
 @cache
@@ -182,18 +185,18 @@ def _dtype_name(dtype: np.dtype[Any]) -> str:
     return dtype.str  # NumPy formats it anew each time, which took a third of a call's overhead
 
 
-def _take_apart(values: tuple[Any, ...], kinds: list[Any], parts: list[Any]) -> None:
-    kinds.append(type(values))
-    kinds.append(len(values))
+def _flatten_tuple(values: tuple[Any, ...], types: list[Any], parts: list[Any]) -> None:
+    types.append(type(values))
+    types.append(len(values))
     for value in values:
         if isinstance(value, tuple):
-            _take_apart(value, kinds, parts)
+            _flatten_tuple(value, types, parts)
         else:
-            kinds.append(None)
+            types.append(None)
             parts.append(value)
 
 
-def _number(kind: str, word: int) -> float:
+def _unmarshal_result(kind: str, word: int) -> float:
     if kind == "bool":
         return bool(word)
     if kind == "float64":
@@ -202,32 +205,32 @@ def _number(kind: str, word: int) -> float:
     return word - (1 << 64) if kind.startswith("int") and word >> 63 else word
 
 
-def keep(file: Path, kept: Kept) -> None:
+def save_kernel(file: Path, compiled: CompiledKernel) -> None:
     """Write a compiled kernel to a file atomically; ignore I/O errors."""
-    head = json.dumps([kept.name, kept.results, hashlib.sha256(kept.code).hexdigest()])
+    head = json.dumps([compiled.name, compiled.results, hashlib.sha256(compiled.code).hexdigest()])
     new = file.with_suffix(f".{os.getpid()}")
     try:
-        new.write_bytes(head.encode() + b"\n" + kept.code)
+        new.write_bytes(head.encode() + b"\n" + compiled.code)
         new.replace(file)
     except OSError:
         new.unlink(missing_ok=True)
 
 
-def load(file: Path) -> Kept | None:
+def load_kernel(file: Path) -> CompiledKernel | None:
     """Read a compiled kernel; None if the file is missing or damaged."""
     try:
         head, _, code = file.read_bytes().partition(b"\n")
         name, results, digest = json.loads(head)
     except (OSError, ValueError):
         return None
-    return Kept(name, results, code) if hashlib.sha256(code).hexdigest() == digest else None
+    return CompiledKernel(name, results, code) if hashlib.sha256(code).hexdigest() == digest else None
 
 
 @cache
-def _engine() -> Any:
+def _llvm_engine() -> Any:
     """Return the LLVM engine of this process. Raises EnvironmentProblem for an unexpected NumPy array layout."""
     example = np.zeros((2, 3))
-    address, dimensions, lengths = (ctypes.c_int64 * 3).from_address(id(example) + HEAD)
+    address, dimensions, lengths = (ctypes.c_int64 * 3).from_address(id(example) + DATA_OFFSET)
     if address != example.ctypes.data or dimensions != 2 or tuple((ctypes.c_int64 * 2).from_address(lengths)) != (2, 3):
         raise EnvironmentProblem("this NumPy does not keep arrays as the kernels expect: use CPython and NumPy 2")
     return llvm.create_mcjit_compiler(llvm.parse_assembly(""), target_machine())
@@ -238,18 +241,18 @@ def target_machine() -> Any:
     """Return the LLVM target machine for which native code is compiled."""
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
-    name, features = _processor()
+    name, features = _target_cpu()
     return llvm.Target.from_default_triple().create_target_machine(
         cpu=name, features=features, opt=3, codemodel="jitdefault", jit=True
     )
 
 
-def processor() -> str:
+def describe_target() -> str:
     """Return a string that identifies the target processor; other processors may not run the code."""
-    return " ".join((llvm.get_default_triple(), *_processor()))
+    return " ".join((llvm.get_default_triple(), *_target_cpu()))
 
 
-def _processor() -> tuple[str, str]:
+def _target_cpu() -> tuple[str, str]:
     """Return the name and features of this processor, unless NUMBA_CPU_NAME overrides them."""
     name = os.environ.get("NUMBA_CPU_NAME")
     if name:

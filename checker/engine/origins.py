@@ -17,7 +17,7 @@ from typing import Any
 
 import numpy as np
 
-from .native import HEAD, Choice, Kernel, Kinds
+from .native import DATA_OFFSET, ArgumentTypes, Kernel, KernelDispatch
 
 _TOP_LEVEL = ("@", "def ", "class ", "async ")
 """Prefixes of a line that starts a top-level function or class."""
@@ -27,17 +27,17 @@ _COMMENT_OR_STRING = re.compile("(#[^\n]*|{}|{})".format(_STRING, _STRING.replac
 """A comment, or a string literal in single or triple quotes."""
 
 
-def name_of(kernel: Kernel, kinds: Kinds) -> str:
+def build_symbol_name(kernel: Kernel, types: ArgumentTypes) -> str:
     """Return the name of a kernel's native code for these argument types. It ends with the source digest."""
-    total = hashlib.sha256(_of_compiler())
-    total.update(repr([described(kind) for kind in kinds]).encode())
-    classes = [kind for kind in kinds if isinstance(kind, type)]
-    for each in sorted(_with_called(kernel, classes), key=lambda called: called.name):
-        total.update(_own_text(each))
+    total = hashlib.sha256(_compiler_source())
+    total.update(repr([describe_type(kind) for kind in types]).encode())
+    classes = [kind for kind in types if isinstance(kind, type)]
+    for each in sorted(_reachable_kernels(kernel, classes), key=lambda called: called.name):
+        total.update(_digest_input(each))
     return f"{kernel.name}-{total.hexdigest()[:16]}"
 
 
-def described(kind: Any) -> Any:
+def describe_type(kind: Any) -> Any:
     """Describe a class by its module, its name and any tuple fields. Return other values unchanged."""
     if not isinstance(kind, type):
         return kind
@@ -45,9 +45,9 @@ def described(kind: Any) -> Any:
 
 
 @cache
-def _of_compiler() -> bytes:
+def _compiler_source() -> bytes:
     lines = Path(__file__).with_name("compiler.py").read_text("utf-8").splitlines()
-    return "\n".join([str(HEAD), *filter(None, strip_documentation(tuple(lines)))]).encode()
+    return "\n".join([str(DATA_OFFSET), *filter(None, strip_documentation(tuple(lines)))]).encode()
 
 
 @cache
@@ -73,14 +73,18 @@ def strip_documentation(lines: tuple[str, ...]) -> list[str]:
     return list(map(str.rstrip, "".join(parts).split("\n")[1:-1]))
 
 
-def _with_called(kernel: Kernel, classes: list[type]) -> set[Kernel]:
+def _reachable_kernels(kernel: Kernel, classes: list[type]) -> set[Kernel]:
     """Return a kernel and all kernels that it calls, directly or not, for arguments of these classes."""
     found, left = {kernel}, [kernel]
     while left:
-        named = [value for _, value in _named(left.pop())]
+        named = [value for _, value in _referenced_values(left.pop())]
         new = {value for value in named if isinstance(value, Kernel)}
         new |= {
-            value.functions[c] for value in named if isinstance(value, Choice) for c in classes if c in value.functions
+            value.functions[c]
+            for value in named
+            if isinstance(value, KernelDispatch)
+            for c in classes
+            if c in value.functions
         }
         new -= found
         found |= new
@@ -89,23 +93,23 @@ def _with_called(kernel: Kernel, classes: list[type]) -> set[Kernel]:
 
 
 @cache
-def _named(kernel: Kernel) -> list[tuple[str, Any]]:
+def _referenced_values(kernel: Kernel) -> list[tuple[str, Any]]:
     """Return the globals and closure variables that a kernel mentions, as (name, value) pairs."""
     function = kernel.function
-    names = {name for code in _codes(function.__code__) for name in code.co_names}
+    names = {name for code in _walk_code_objects(function.__code__) for name in code.co_names}
     outer = zip(function.__code__.co_freevars, (cell.cell_contents for cell in function.__closure__ or ()), strict=True)
     return [*((name, function.__globals__[name]) for name in sorted(names & set(function.__globals__))), *outer]
 
 
-def _codes(code: CodeType) -> Iterator[CodeType]:
+def _walk_code_objects(code: CodeType) -> Iterator[CodeType]:
     yield code
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _codes(constant)
+            yield from _walk_code_objects(constant)
 
 
 @cache
-def _own_text(kernel: Kernel) -> bytes:
+def _digest_input(kernel: Kernel) -> bytes:
     """Return a kernel's source, up to the next top-level definition, and the values of its globals."""
     code = kernel.function.__code__
     lines = strip_documentation(tuple(kernel.source))[code.co_firstlineno - 1 :]
@@ -115,18 +119,18 @@ def _own_text(kernel: Kernel) -> bytes:
     else:
         end = next((i for i in range(first + 1, len(lines)) if lines[i].startswith(_TOP_LEVEL)), len(lines))
         text = "\n".join(filter(None, lines[:end])).encode()
-    named = [f"{name} = {_value(value)}" for name, value in _named(kernel)]
+    named = [f"{name} = {_describe_value(value)}" for name, value in _referenced_values(kernel)]
     return "\n".join([kernel.name, str(kernel.inlined), *named, ""]).encode() + text
 
 
-def _value(value: Any) -> str:
+def _describe_value(value: Any) -> str:
     """Describe a value that a kernel refers to by a string that is the same in every process."""
-    if isinstance(value, Kernel | Choice):
+    if isinstance(value, Kernel | KernelDispatch):
         return value.name
     if isinstance(value, ModuleType):
         return value.__name__
     if isinstance(value, type):
-        return str(described(value))
+        return str(describe_type(value))
     if value is None or isinstance(value, int | float | str | tuple | np.generic):
         return f"{type(value).__name__} {value!r}"
     return type(value).__qualname__  # a global that merely shares its name with an attribute

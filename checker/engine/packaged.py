@@ -16,65 +16,72 @@ from typing import Any, NamedTuple
 
 import llvmlite.binding as llvm
 
-from .native import Kept, Kinds
+from .native import ArgumentTypes, CompiledKernel
 
-FILE = "x86_64-linux.kernels"
+KERNELS_FILE = "x86_64-linux.kernels"
 
-PROCESSOR = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
+GENERIC_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
 """Compiler settings that make the code run on every x86-64 processor."""
 
 
-class Packaged(NamedTuple):
+class PrebuiltKernel(NamedTuple):
     """A precompiled kernel with its argument types as strings.
 
     `workload` numbers the first sample job in `building.occasions` that uses it. Kernels of one workload are needed
     together.
     """
 
-    kept: Kept
-    kinds: list[Any]
-    occasion: int
+    compiled: CompiledKernel
+    argument_types: list[Any]
+    workload: int
 
     @property
     def kernel(self) -> str:
         """The name of the kernel, with its module."""
-        return self.kept.name.rpartition("-")[0]
+        return self.compiled.name.rpartition("-")[0]
 
 
 @cache
-def fits() -> bool:
+def is_supported_platform() -> bool:
     """Return whether this process can run the precompiled kernels."""
     triple = llvm.get_process_triple()
     return triple.startswith("x86_64") and "linux" in triple and sys.maxsize > 2**32
 
 
 @cache
-def packaged(folder: Path) -> dict[str, Packaged]:
+def read_prebuilt(folder: Path) -> dict[str, PrebuiltKernel]:
     """Return the precompiled kernels of a folder by name, skipping damaged ones; empty if there is no file."""
     try:
-        head, _, code = (folder / FILE).read_bytes().partition(b"\n")
+        head, _, code = (folder / KERNELS_FILE).read_bytes().partition(b"\n")
         found, at = {}, 0
-        for name, results, kinds, occasion, length, digest in json.loads(head):
+        for name, results, types, workload, length, digest in json.loads(head):
             own = code[at : at + length]
             at += length
             if hashlib.sha256(own).hexdigest() == digest:
-                found[name] = Packaged(Kept(name, results, own), kinds, occasion)
+                found[name] = PrebuiltKernel(CompiledKernel(name, results, own), types, workload)
     except (OSError, ValueError, TypeError):
         return {}
     return found
 
 
-def write(folder: Path, kernels: Iterable[Packaged]) -> None:
+def write_prebuilt(folder: Path, kernels: Iterable[PrebuiltKernel]) -> None:
     """Write the kernels file of a folder."""
-    ordered = sorted(kernels, key=lambda each: each.kept.name)
+    ordered = sorted(kernels, key=lambda each: each.compiled.name)
     head = [
-        [kept.name, kept.results, kinds, occasion, len(kept.code), hashlib.sha256(kept.code).hexdigest()]
-        for kept, kinds, occasion in ordered
+        [
+            compiled.name,
+            compiled.results,
+            types,
+            workload,
+            len(compiled.code),
+            hashlib.sha256(compiled.code).hexdigest(),
+        ]
+        for compiled, types, workload in ordered
     ]
-    lines = [json.dumps(head, separators=(",", ":")).encode(), b"".join(each.kept.code for each in ordered)]
-    (folder / FILE).write_bytes(b"\n".join(lines))
+    lines = [json.dumps(head, separators=(",", ":")).encode(), b"".join(each.compiled.code for each in ordered)]
+    (folder / KERNELS_FILE).write_bytes(b"\n".join(lines))
 
 
-def as_text(kinds: Kinds) -> list[Any]:
+def serialize_types(types: ArgumentTypes) -> list[Any]:
     """Return the argument types with each class replaced by its "module:name" string, for the kernels file."""
-    return [f"{kind.__module__}:{kind.__qualname__}" if isinstance(kind, type) else kind for kind in kinds]
+    return [f"{kind.__module__}:{kind.__qualname__}" if isinstance(kind, type) else kind for kind in types]

@@ -20,32 +20,32 @@ LIGHT = 1
 
 
 @kernel
-def earlier_of(pasts, sends, event):
+def previous_send(pasts, sends, event):
     """Return the representative of the sender's previous send event; 0 if there is none."""
     return pasts.newest[sends.past[event], sends.sender[event]]
 
 
 @kernel
-def is_remembered_alike(pasts, sends, one, other):
+def are_equivalent(pasts, sends, one, other):
     """Whether light pasts cannot tell two send events apart."""
     if sends.dests[one] != sends.dests[other] or sends.sender[one] != sends.sender[other]:
         return False
-    return earlier_of(pasts, sends, one) == earlier_of(pasts, sends, other)
+    return previous_send(pasts, sends, one) == previous_send(pasts, sends, other)
 
 
 @kernel
-def event_that_stands_for(pasts, sends, event):
+def find_representative(pasts, sends, event):
     """Return the first event that is equivalent to a new one at this abstraction level; it may be itself."""
     if sends.weight[0] == FULL:
         return event
-    hash = mix(mix(mix(np.uint64(8), sends.sender[event]), sends.dests[event]), earlier_of(pasts, sends, event))
+    hash = mix(mix(mix(np.uint64(8), sends.sender[event]), sends.dests[event]), previous_send(pasts, sends, event))
     mask = np.uint64(len(sends.kinds) - 1)
-    place = hash & mask
-    while sends.kinds[place] != 0:
-        old = sends.kinds[place] - 1
-        if sends.kind_hash[old] == hash and is_remembered_alike(pasts, sends, old, event):
+    slot = hash & mask
+    while sends.kinds[slot] != 0:
+        old = sends.kinds[slot] - 1
+        if sends.kind_hash[old] == hash and are_equivalent(pasts, sends, old, event):
             return old
-        place = (place + np.uint64(1)) & mask
-    sends.kinds[place] = event + 1
+        slot = (slot + np.uint64(1)) & mask
+    sends.kinds[slot] = event + 1
     sends.kind_hash[event] = hash
     return event

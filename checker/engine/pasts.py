@@ -12,9 +12,9 @@ import numpy as np
 
 from .arrays import mix
 from .compiled import inlined, kernel
-from .past_detail import event_that_stands_for
+from .past_detail import find_representative
 
-SEVERAL = 1 << 30
+MULTI_DEPENDENCY = 1 << 30
 """A flag: the other bits of the dependency are a mask of event numbers (see `histories.dependencies`)."""
 
 
@@ -99,11 +99,11 @@ def add_message(pasts, new, before, slot, bits):
 
 
 @kernel
-def behind(timelines, timeline, number, word):
+def dependency_word(timelines, timeline, number, word):
     """Return one word of the mask of messages that event `number` depends on, its own included; 0 for none."""
     if number <= 0:
         return np.uint64(0)
-    if number >= SEVERAL:
+    if number >= MULTI_DEPENDENCY:
         messages = np.uint64(0)
         while timeline > 0:
             if timelines.length[timeline] < 30 and (number >> timelines.length[timeline]) & 1:
@@ -118,11 +118,11 @@ def behind(timelines, timeline, number, word):
 @kernel
 def has_happened(depends, length):
     """Return whether a dependency refers only to the first `length` events of a process."""
-    return depends <= length or (depends >= SEVERAL and (depends - SEVERAL) >> min(length, 30) <= 1)
+    return depends <= length or (depends >= MULTI_DEPENDENCY and (depends - MULTI_DEPENDENCY) >> min(length, 30) <= 1)
 
 
 @kernel
-def timeline_after(timelines, sends, slots_per_process, timeline, event, delivery, depends):
+def extend_timeline(timelines, sends, slots_per_process, timeline, event, delivery, depends):
     """Return the timeline with one more event: a send, a delivery, or (`event` 0) an internal event."""
     hash = mix(mix(mix(mix(np.uint64(5), timeline), event), delivery), depends)
     mask = np.uint64(len(timelines.table) - 1)
@@ -144,7 +144,7 @@ def timeline_after(timelines, sends, slots_per_process, timeline, event, deliver
     timelines.depends[new] = depends
     timelines.length[new] = timelines.length[timeline] + 1
     for word in range(timelines.behind.shape[1]):
-        own = behind(timelines, timeline, depends, word)
+        own = dependency_word(timelines, timeline, depends, word)
         timelines.behind[new, word] = own | (sends.before[event, word] if event > 0 else np.uint64(0))
     if event > 0:
         set_bit(timelines.behind[new], sends.sender[event] * slots_per_process + sends.number[event] - 1)
@@ -158,7 +158,7 @@ def timeline_after(timelines, sends, slots_per_process, timeline, event, deliver
 def past_after_internal(pasts, timelines, sends, slots_per_process, past, depends):
     """Return the past of a process just after an internal event on which others may depend."""
     new = copy_past(pasts, past)
-    pasts.timeline[new] = timeline_after(timelines, sends, slots_per_process, pasts.timeline[past], 0, 0, depends)
+    pasts.timeline[new] = extend_timeline(timelines, sends, slots_per_process, pasts.timeline[past], 0, 0, depends)
     return intern_past(pasts)
 
 
@@ -168,7 +168,7 @@ def past_after_send(pasts, sends, timelines, dest_bits, slots_per_process, past,
     new = copy_past(pasts, past)
     depends = sends.depends[event]
     if depends >= 0:
-        pasts.timeline[new] = timeline_after(
+        pasts.timeline[new] = extend_timeline(
             timelines, sends, slots_per_process, pasts.timeline[past], event, 0, depends
         )
     sender = sends.sender[event]
@@ -185,7 +185,7 @@ def past_after_delivery(pasts, sends, timelines, dest_bits, slots_per_process, p
     is semantic."""
     new = copy_past(pasts, past)
     if depends >= 0:
-        pasts.timeline[new] = timeline_after(
+        pasts.timeline[new] = extend_timeline(
             timelines, sends, slots_per_process, pasts.timeline[past], event, 1, depends
         )
     before = sends.past[event]
@@ -245,16 +245,16 @@ def intern_send(pasts, sends, timelines, past, dests, depends, earlier):
         if depends < 0:
             sends.before[new, word] = ~np.uint64(0)
         else:
-            sends.before[new, word] = behind(timelines, pasts.timeline[past], depends, word)
+            sends.before[new, word] = dependency_word(timelines, pasts.timeline[past], depends, word)
     sends.hash[new] = hash
     sends.table[place] = new + 1
     sends.size[0] = new + 1
-    sends.known_as[new] = event_that_stands_for(pasts, sends, new)
+    sends.known_as[new] = find_representative(pasts, sends, new)
     return new
 
 
 @inlined
-def is_due(pasts, sends, past, event):
+def is_deliverable(pasts, sends, past, event):
     """Return whether the owner of `past` has delivered all its messages that must precede that of `event`."""
     before = sends.past[event]
     owner = pasts.owner[past]

@@ -16,11 +16,11 @@ READ, EVERY_CACHE, DATA = 0, 3, 1
 """The arguments of `llvm.prefetch` after the address."""
 
 
-def _result_type(context):
+def _type_prefetch(context):
     return lambda values, index: types.none
 
 
-def _code(context, builder, signature, arguments):
+def _lower_prefetch(context, builder, signature, arguments):
     array_type, index_type = signature.args
     values = make_array(array_type)(context, builder, arguments[0])
     index = context.cast(builder, arguments[1], index_type, types.intp)
@@ -32,5 +32,5 @@ def _code(context, builder, signature, arguments):
     return context.get_dummy_value()
 
 
-type_callable(prefetch)(_result_type)
-lower_builtin(prefetch, types.Array, types.Integer)(_code)
+type_callable(prefetch)(_type_prefetch)
+lower_builtin(prefetch, types.Array, types.Integer)(_lower_prefetch)

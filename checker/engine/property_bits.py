@@ -13,21 +13,21 @@ from typing import Any, NamedTuple
 from precede.models import Message
 
 from ..errors import UsageError
-from ..properties import ACROSS, UserProperty, name_of, reads_order
-from .arrays import DOWN, Array, pair_key, place_of
+from ..properties import GLOBAL_PROPERTIES, UserProperty, depends_on_delivery_order, property_name
+from .arrays import CRASHED_ID, Array, find_slot, pair_key
 from .decoding import Decoder
-from .enabled_actions import Missing
-from .global_properties import GlobalJudge
+from .enabled_actions import MissingSteps
+from .global_properties import GlobalMonitor
 from .local_verdicts import (
     CAUSAL_ORDER,
+    DEADLOCK,
+    FIRST_USER_BIT,
+    INTEGRITY,
     NEEDLESS_DELAY,
     PACKET_MISSING,
     PACKET_REDUNDANT,
     STATE_MISSING,
     STATE_REDUNDANT,
-    STUCK,
-    TWICE,
-    USER,
 )
 
 MINIMALITY_PARTS = {
@@ -36,68 +36,70 @@ MINIMALITY_PARTS = {
     "missing in packets": PACKET_MISSING,
     "redundant in packets": PACKET_REDUNDANT,
 }
-MOST_OWN = 23
+MAX_PYTHON_PROPERTIES = 23
 """The most Python properties in one search: one for each bit of `flags` from `FIRST_USER_BIT` upwards."""
 
 BUILT_IN_BITS = {
     "CausalOrder": CAUSAL_ORDER,
-    "Delivery": STUCK,
-    "Integrity": TWICE,
+    "Delivery": DEADLOCK,
+    "Integrity": INTEGRITY,
     "NoNeedlessDelay": NEEDLESS_DELAY,
     "Minimality": STATE_MISSING | STATE_REDUNDANT | PACKET_MISSING | PACKET_REDUNDANT,
 }
 
 
-def bits_of(properties: tuple[str | UserProperty, ...]) -> dict[str, int]:
+def assign_bits(properties: tuple[str | UserProperty, ...]) -> dict[str, int]:
     """Map each property's name to its violation bits. Raises UsageError for too many Python properties."""
-    if sum(isinstance(item, UserProperty) or item in ACROSS for item in properties) > MOST_OWN:
-        raise UsageError(f"--property: at most {MOST_OWN} properties of your own in one search")
+    if sum(isinstance(item, UserProperty) or item in GLOBAL_PROPERTIES for item in properties) > MAX_PYTHON_PROPERTIES:
+        raise UsageError(f"--property: at most {MAX_PYTHON_PROPERTIES} properties of your own in one search")
     bits = {}
     own = 0
     for item in properties:
-        if isinstance(item, UserProperty) or item in ACROSS:
-            bits[name_of(item)] = USER << own
+        if isinstance(item, UserProperty) or item in GLOBAL_PROPERTIES:
+            bits[property_name(item)] = FIRST_USER_BIT << own
             own += 1
         else:
             bits[item] = BUILT_IN_BITS[item]
     return bits
 
 
-class Asked(NamedTuple):
+class CachedProperty(NamedTuple):
     """A user's property with its bit and its cached results (True: violated). `key_of` gives the cache key."""
 
     item: UserProperty
     bit: int
     key_of: Callable[[dict[str, Any]], Any]
-    answers: dict[Any, bool]
+    results: dict[Any, bool]
 
 
-class UserJudge:
+class PropertyMonitor:
     """Evaluates a user's properties on new local states, packets and steps, once for each distinct argument list."""
 
     def __init__(self, decoder: Decoder, properties: tuple[str | UserProperty, ...]) -> None:
         self.decoder = decoder
         self.space = decoder.space
-        bits = bits_of(properties)
+        bits = assign_bits(properties)
         own = [p for p in properties if isinstance(p, UserProperty)]
         self.by_kind = {
             kind: [
-                Asked(p, bits[p.name], itemgetter(*sorted(p.needs | {"past"} if p.for_each_past else p.needs)), {})
+                CachedProperty(
+                    p, bits[p.name], itemgetter(*sorted(p.needs | {"past"} if p.for_each_past else p.needs)), {}
+                )
                 for p in own
                 if p.kind == kind
             ]
             for kind in ("state", "packet", "step")
         }
         self.active = any(self.by_kind.values())
-        self.by_name = {name_of(item): item for item in properties}
-        self.across = GlobalJudge(decoder, properties, bits)
-        if any(map(reads_order, properties)):
-            self.space.keep_order()
+        self.by_name = {property_name(item): item for item in properties}
+        self.global_monitor = GlobalMonitor(decoder, properties, bits)
+        if any(map(depends_on_delivery_order, properties)):
+            self.space.track_delivery_order()
         self._locals = 0
         self._packets = 1
         self._joint_steps = 0
 
-    def _violated(self, kind: str, values: dict[str, Callable[[], Any]], key: dict[str, Any]) -> int:
+    def _evaluate(self, kind: str, values: dict[str, Callable[[], Any]], key: dict[str, Any]) -> int:
         """Return the bits of the violated properties of one kind; `key` has a number for each of the `values`."""
         bits = 0
         for item, bit, key_of, answers in self.by_kind[kind]:
@@ -109,36 +111,38 @@ class UserJudge:
                 bits |= bit
         return bits
 
-    def judge_objects(self) -> None:
+    def check_new_objects(self) -> None:
         """Check the local states and packets that are new since the last call."""
         space = self.space
         for number in range(self._locals, int(space.locals.size[0])):
-            if self.by_kind["state"] and space.locals.model[number] != DOWN:
-                space.locals.flags[number] |= self._violated("state", *self._state_values(number))
+            if self.by_kind["state"] and space.locals.model[number] != CRASHED_ID:
+                space.locals.flags[number] |= self._evaluate("state", *self._state_arguments(number))
         self._locals = int(space.locals.size[0])
         for number in range(self._packets, int(space.packets.size[0])):
             if self.by_kind["packet"] and space.packets.event[number]:
-                space.packets.flags[number] |= self._violated("packet", *self._packet_values(number))
+                space.packets.flags[number] |= self._evaluate("packet", *self._packet_arguments(number))
         self._packets = int(space.packets.size[0])
 
-    def judge_new(self, missing: Missing) -> None:
+    def check_new_steps(self, missing: MissingSteps) -> None:
         """Check the newly computed local steps, with their local states and packets."""
-        self.judge_objects()
+        self.check_new_objects()
         known = self.space.known_steps
         for local, packet in missing.pairs[: missing.pair_count[0]].tolist():
-            self._judge_steps(local, packet, int(known.values[place_of(known.keys, pair_key(local, packet))]))
-        self.judge_own(missing.locals[: missing.local_count[0]], missing.others[: missing.other_count[0]])
+            self._check_step(local, packet, int(known.values[find_slot(known.keys, pair_key(local, packet))]))
+        self.check_sends_and_internals(
+            missing.locals[: missing.local_count[0]], missing.others[: missing.other_count[0]]
+        )
         joint = self.space.joint_steps
         new, self._joint_steps = slice(self._joint_steps, int(joint.size[0])), int(joint.size[0])
         for after in joint.next[new].T:
             joint.flags[new] |= self.space.locals.flags[after]
 
-    def judge_own(self, senders: Array, others: Array) -> None:
+    def check_sends_and_internals(self, senders: Array, others: Array) -> None:
         """Check the send steps of the local states `senders`, and the internal steps of the local states `others`."""
-        self.judge_objects()
+        self.check_new_objects()
         space = self.space
         for local in others.tolist():
-            self._judge_steps(local, None, int(space.locals.internal[local]))
+            self._check_step(local, None, int(space.locals.internal[local]))
             if (fault := space.locals.fault[local]) >= 0:  # a restart is no step of the model, but leads to a state
                 space.steps.flags[fault] |= space.locals.flags[space.steps.next[fault]]
         for local in senders.tolist():
@@ -148,15 +152,15 @@ class UserJudge:
                     message = Message(
                         process + 1, int(space.locals.sent[local] - space.locals.earlier[local]) + 1, space.sets[dests]
                     )
-                    self._judge_steps(local, message, int(space.send_steps.items[space.locals.sends[local] + choice]))
+                    self._check_step(local, message, int(space.send_steps.items[space.locals.sends[local] + choice]))
 
-    def judge_receipts(self, pairs: Array, results: Array) -> None:
+    def check_receipts(self, pairs: Array, results: Array) -> None:
         """Check the receipts of (local state, packet) pairs; `results` has the first step of each pair."""
-        self.judge_objects()
+        self.check_new_objects()
         for (local, packet), step in zip(pairs.tolist(), results.tolist(), strict=True):
-            self._judge_steps(local, packet, step)
+            self._check_step(local, packet, step)
 
-    def _judge_steps(self, before: int, event: Message | int | None, step: int) -> None:
+    def _check_step(self, before: int, event: Message | int | None, step: int) -> None:
         """Check one local step and its alternatives. `event` is the message sent, the number of the packet or signal,
         or None for an internal step."""
         space = self.space
@@ -166,11 +170,11 @@ class UserJudge:
             for packet in space.local_packets.items[first : first + space.steps.length[step]]:
                 flags |= int(space.packets.flags[packet])
             if self.by_kind["step"]:
-                flags |= self._violated("step", *self._step_values(before, event, int(space.steps.next[step])))
+                flags |= self._evaluate("step", *self._step_arguments(before, event, int(space.steps.next[step])))
             space.steps.flags[step] |= flags
             step = int(space.steps.alternative[step])
 
-    def _state_values(self, number: int) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
+    def _state_arguments(self, number: int) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
         locals_, pasts = self.space.locals, self.space.pasts
         model, past = int(locals_.model[number]), int(locals_.past[number])
         process = int(pasts.owner[past]) + 1
@@ -178,24 +182,24 @@ class UserJudge:
             "model": lambda: self.space.calls.model,
             "process": lambda: process,
             "state": lambda: self.space.model.states[model],
-            "past": lambda: self.decoder.past(past),
+            "past": lambda: self.decoder.decode_past(past),
         }
         return values, {"model": 0, "process": process, "state": model, "past": past}
 
-    def _packet_values(self, number: int) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
+    def _packet_arguments(self, number: int) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
         packets = self.space.packets
         copy, past = int(packets.copy[number]), int(self.space.sends.past[packets.event[number]])
         values: dict[str, Callable[[], Any]] = {
             "model": lambda: self.space.calls.model,
             "packet": lambda: self.space.model.copies[copy],
-            "past": lambda: self.decoder.past(past),
+            "past": lambda: self.decoder.decode_past(past),
         }
         return values, {"model": 0, "packet": copy, "past": past}
 
-    def _step_values(
+    def _step_arguments(
         self, before: int, event: Message | int | None, after: int
     ) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
-        values, key = self._state_values(after)
+        values, key = self._state_arguments(after)
         model = int(self.space.locals.model[before])
         values["before"] = lambda: self.space.model.states[model]
         values["after"] = values["state"]

@@ -24,14 +24,14 @@ PACKET_AND_PAST = 3
 """Codes of `ObjectHashes.error`: why the causal pasts do not identify a global state."""
 
 
-class Renamings(NamedTuple):
+class Permutations(NamedTuple):
     """All r = n! permutations, the identity first, applied to each process and each destination set (as bits)."""
 
     process: Array  # (r, n)
     dests: Array  # (number of destination sets, r)
 
 
-class Names(NamedTuple):
+class ObjectHashes(NamedTuple):
     """The hashes of all objects under every permutation.
 
     `model` and `copies` serve to detect a past with two model states, or a send with two packets to one destination.
@@ -57,23 +57,23 @@ def scramble(value):
 
 
 @kernel
-def join(name, value):
+def hash_pair(digest, value):
     """Return the hash of an ordered pair."""
-    return scramble(scramble(name) + np.uint64(value))
+    return scramble(scramble(digest) + np.uint64(value))
 
 
 @kernel
-def name_event(event, renamings, pasts, sends, names):
+def hash_event(event, renamings, pasts, sends, hashed):
     """Hash a send event under every permutation. Its past must be hashed already."""
     for renaming in range(len(renamings.process)):
         sender = renamings.process[renaming, sends.sender[event]]
-        name = join(join(np.uint64(1), sender), sends.number[event])
-        name = join(name, renamings.dests[sends.dests[event], renaming])
-        names.event[event, renaming] = join(name, names.past[sends.past[event], renaming])
+        digest = hash_pair(hash_pair(np.uint64(1), sender), sends.number[event])
+        digest = hash_pair(digest, renamings.dests[sends.dests[event], renaming])
+        hashed.event[event, renaming] = hash_pair(digest, hashed.past[sends.past[event], renaming])
 
 
 @kernel
-def name_past(past, slots_per_process, renamings, pasts, names):
+def hash_past(past, slots_per_process, renamings, pasts, hashed):
     """Hash a past under every permutation. Its send events must be hashed already."""
     n = pasts.newest.shape[1]
     for renaming in range(len(renamings.process)):
@@ -81,50 +81,50 @@ def name_past(past, slots_per_process, renamings, pasts, names):
         delivered = np.uint64(0)
         for process in range(n):
             if pasts.newest[past, process] > 0:
-                known += names.event[pasts.newest[past, process], renaming]
-            sender = join(np.uint64(2), renamings.process[renaming, process])
+                known += hashed.event[pasts.newest[past, process], renaming]
+            sender = hash_pair(np.uint64(2), renamings.process[renaming, process])
             for number in range(slots_per_process):
                 if has_bit(pasts.own[past], process * slots_per_process + number):
-                    delivered += join(sender, number + 1)
-        owner = join(np.uint64(3), renamings.process[renaming, pasts.owner[past]])
-        names.past[past, renaming] = join(join(owner, known), delivered)
+                    delivered += hash_pair(sender, number + 1)
+        owner = hash_pair(np.uint64(3), renamings.process[renaming, pasts.owner[past]])
+        hashed.past[past, renaming] = hash_pair(hash_pair(owner, known), delivered)
 
 
 @kernel
-def name_objects(slots_per_process, renamings, pasts, sends, locals, packets, names):
+def hash_objects(slots_per_process, renamings, pasts, sends, locals, packets, hashed):
     """Hash all new pasts, events and packets. Set `error` if two states or packets share one past."""
-    pasts_done, events_done = names.size[0], max(1, names.size[1])
+    pasts_done, events_done = hashed.size[0], max(1, hashed.size[1])
     for past in range(pasts_done, pasts.size[0]):
         if pasts.timeline[past] != 0:
-            names.error[0] = SEMANTIC
+            hashed.error[0] = SEMANTIC
         for process in range(pasts.newest.shape[1]):
             while events_done <= pasts.newest[past, process]:
-                name_event(events_done, renamings, pasts, sends, names)
+                hash_event(events_done, renamings, pasts, sends, hashed)
                 events_done += 1
-        name_past(past, slots_per_process, renamings, pasts, names)
-        names.model[past] = -1
+        hash_past(past, slots_per_process, renamings, pasts, hashed)
+        hashed.model[past] = -1
     while events_done < sends.size[0]:
-        name_event(events_done, renamings, pasts, sends, names)
+        hash_event(events_done, renamings, pasts, sends, hashed)
         events_done += 1
-    for packet in range(max(1, names.size[2]), packets.size[0]):
+    for packet in range(max(1, hashed.size[2]), packets.size[0]):
         event, to = packets.event[packet], packets.to[packet]
-        if event == 0 or names.copies[event, to] != 0:
-            names.error[0] = PACKET_AND_PAST
-        names.copies[event, to] = packet
+        if event == 0 or hashed.copies[event, to] != 0:
+            hashed.error[0] = PACKET_AND_PAST
+        hashed.copies[event, to] = packet
         for renaming in range(len(renamings.process)):
-            target = join(np.uint64(4), renamings.process[renaming, to])
-            names.packet[packet, renaming] = join(target, names.event[event, renaming])
-    for local in range(names.size[3], locals.size[0]):
+            target = hash_pair(np.uint64(4), renamings.process[renaming, to])
+            hashed.packet[packet, renaming] = hash_pair(target, hashed.event[event, renaming])
+    for local in range(hashed.size[3], locals.size[0]):
         past = locals.past[local]
-        if names.model[past] >= 0 and names.model[past] != locals.model[local]:
-            names.error[0] = STATE_AND_PAST
-        names.model[past] = locals.model[local]
-    names.size[0], names.size[1] = pasts.size[0], sends.size[0]
-    names.size[2], names.size[3] = packets.size[0], locals.size[0]
+        if hashed.model[past] >= 0 and hashed.model[past] != locals.model[local]:
+            hashed.error[0] = STATE_AND_PAST
+        hashed.model[past] = locals.model[local]
+    hashed.size[0], hashed.size[1] = pasts.size[0], sends.size[0]
+    hashed.size[2], hashed.size[3] = packets.size[0], locals.size[0]
 
 
 @kernel
-def name_orbit(images):
+def hash_orbit(images):
     """Return the hash of an object's orbit, and the number of permutations that leave the object unchanged.
 
     `images` has the object's hash under each permutation. They are summed, since their minimum would not be uniform.
@@ -139,7 +139,7 @@ def name_orbit(images):
 
 
 @kernel
-def name_rows_by_orbit(rows, count, processes, locals, names, images, hashes, orbits):
+def fingerprint_orbits(rows, count, processes, locals, hashed, images, hashes, orbits):
     """Write the fingerprint of each state's orbit into `hashes`, and its size into `orbits`. `images` is scratch space
     with one entry for each permutation."""
     renamings = len(images)
@@ -150,33 +150,33 @@ def name_rows_by_orbit(rows, count, processes, locals, names, images, hashes, or
             if place < processes:
                 past = locals.past[item]
                 for renaming in range(renamings):
-                    images[renaming] += names.past[past, renaming]
+                    images[renaming] += hashed.past[past, renaming]
             elif item == 0:
                 break
             else:
                 for renaming in range(renamings):
-                    images[renaming] += names.packet[item, renaming]
-        hashes[index], same = name_orbit(images)
+                    images[renaming] += hashed.packet[item, renaming]
+        hashes[index], same = hash_orbit(images)
         orbits[index] = renamings // same
 
 
 @kernel
-def name_rows(rows, count, head, hashes, orbits):
+def fingerprint_states(rows, count, head, hashes, orbits):
     """Write the fingerprints of state vectors into `hashes`, without symmetry: every orbit has size 1."""
     for index in range(count):
-        name = np.uint64(5)
+        digest = np.uint64(5)
         for place in range(rows.shape[1]):
             item = rows[index, place]
             if place >= head and item == 0:
                 break
-            name = join(name, item)
-        hashes[index] = name if name != np.uint64(0) else np.uint64(1)
+            digest = hash_pair(digest, item)
+        hashes[index] = digest if digest != np.uint64(0) else np.uint64(1)
         orbits[index] = 1
 
 
 @kernel
-def name_orbit_of_each(images, hashes, orbits):
+def hash_object_orbits(images, hashes, orbits):
     """Write the hash and the size of each object's orbit, given its hashes under all permutations."""
     for index in range(len(images)):
-        hashes[index], same = name_orbit(images[index])
+        hashes[index], same = hash_orbit(images[index])
         orbits[index] = images.shape[1] // same

@@ -21,7 +21,7 @@ FAULT_BITS = 7
 """The number of bits for each fault counter: duplicates, losses, crashes, restarts."""
 
 
-class Found(NamedTuple):
+class FirstViolations(NamedTuple):
     """The first violation of each property bit, in the order of expansion.
 
     `mask` has the bits found. `row` and `action` give the state and the transition; action -1 means the state itself.
@@ -56,7 +56,7 @@ def hash_item(position, value):
 
 
 @kernel
-def hash_row(row, head):
+def hash_state(row, head):
     """Return the hash of a whole state vector; it does not depend on the order of the packets."""
     total = np.uint64(0)
     for index in range(len(row)):
@@ -68,7 +68,7 @@ def hash_row(row, head):
 
 
 @kernel
-def note(found, bits, row, action):
+def record_bits(found, bits, row, action):
     """Record the first violation of each property in `bits`.
 
     A needless delay counts in states only. Found on a step, it could hide a shorter run to another state of the level.
@@ -136,7 +136,7 @@ def transmit(row, step, system, packets, steps, local_packets, missing):
 
 
 @kernel
-def take_step(row, process, step, system, locals, packets, steps, local_packets, missing):
+def apply_step(row, process, step, system, locals, packets, steps, local_packets, missing):
     """Apply a local step of `process` to the state vector; return the change of its hash."""
     change = hash_item(process, steps.next[step]) - hash_item(process, row[process])
     row[process] = steps.next[step]

@@ -6,12 +6,12 @@ import numpy as np
 
 from ..bounds import Bounds
 from ..history import MessageId
-from ..scenario import Scenario, must_have_arrived
+from ..scenario import Scenario, required_arrivals
 from .arrays import Array
-from .enabled_actions import Script
+from .enabled_actions import ScenarioMasks
 
 
-def destination_choices(bounds: Bounds, scenario: Scenario | None) -> tuple[list[frozenset[int]], Array]:
+def number_destination_sets(bounds: Bounds, scenario: Scenario | None) -> tuple[list[frozenset[int]], Array]:
     """Return all possible destination sets, and per process the numbers of those it may choose (padded with -1)."""
     if scenario is None:
         allowed = {p: list(bounds.destination_sets(p)) for p in range(1, bounds.processes + 1)}
@@ -28,13 +28,15 @@ def destination_choices(bounds: Bounds, scenario: Scenario | None) -> tuple[list
     return sets, choices
 
 
-def script_masks(bounds: Bounds, scenario: Scenario | None, sets: list[frozenset[int]], choices: Array) -> Script:
+def build_scenario_masks(
+    bounds: Bounds, scenario: Scenario | None, sets: list[frozenset[int]], choices: Array
+) -> ScenarioMasks:
     """Return the masks of a scenario; their field `on` is empty if there is no scenario."""
     slots = bounds.processes * bounds.per_process
     words = -(-slots // 64)
     if scenario is None:
         none = np.zeros((1, 1, words), np.uint64)
-        return Script(np.zeros(0, np.uint8), np.zeros((1, 1), np.int32), none, none)
+        return ScenarioMasks(np.zeros(0, np.uint8), np.zeros((1, 1), np.int32), none, none)
     choice = np.full((bounds.processes, bounds.per_process), -1, np.int32)
     after = np.zeros((bounds.processes, bounds.per_process, words), np.uint64)
     arrived = np.zeros((bounds.processes, slots, words), np.uint64)
@@ -53,6 +55,6 @@ def script_masks(bounds: Bounds, scenario: Scenario | None, sets: list[frozenset
             add(after[message.sender - 1, message.number - 1], earlier)
     for message in scenario.messages:
         for process in message.dests:
-            for earlier in must_have_arrived(scenario, process, message.id, bounds.channel):
+            for earlier in required_arrivals(scenario, process, message.id, bounds.channel):
                 add(arrived[process - 1, slot_of(message.id)], earlier)
-    return Script(np.ones(1, np.uint8), choice, after, arrived)
+    return ScenarioMasks(np.ones(1, np.uint8), choice, after, arrived)

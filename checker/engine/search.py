@@ -14,30 +14,30 @@ import numpy as np
 from ..errors import ModelError
 from ..properties import LIVENESS
 from ..result import Schedule
-from .arrays import DOWN, FULL, Array, Rows, new_table, reserve
+from .arrays import CRASHED_ID, MAX_LOAD, Array, StateStore, new_hash_index, reserve
 from .decoding import Decoder
-from .enabled_actions import RENDEZVOUS, Missing
-from .limits import Watch
-from .property_bits import UserJudge
-from .rows import Found, Scratch, Successors
+from .enabled_actions import RENDEZVOUS, MissingSteps
+from .limits import LimitMonitor
+from .property_bits import PropertyMonitor
+from .rows import FirstViolations, Scratch, Successors
 from .space import StateSpace
-from .successors import ALTERNATIVES, TOO_MANY_ALTERNATIVES, expand_rows
-from .visited import refill_rows
+from .successors import MAX_ALTERNATIVES, TOO_MANY_ALTERNATIVES, expand_states
+from .visited import rehash_states
 
-BLOCK = 8192
+BLOCK_SIZE = 8192
 """The number of states expanded before the search checks its limits and computes missing local steps."""
 
-BITS = 31
+PROPERTY_BITS = 31
 
-MOST_IN_TRANSIT = 500
+MAX_IN_TRANSIT = 500
 """The most packets that one state may have in transit."""
 
 
-class Worker(NamedTuple):
+class ThreadBuffers(NamedTuple):
     """The arrays that one thread writes while it expands states."""
 
-    missing: Missing
-    found: Found
+    missing: MissingSteps
+    found: FirstViolations
     scratch: Scratch
     successors: Successors
 
@@ -49,11 +49,11 @@ class Lasso(NamedTuple):
     actions: list[int]
 
 
-CycleFinder = Callable[["Search", list[Rows], bool], Lasso | None]
+CycleFinder = Callable[["Search", list[StateStore], bool], Lasso | None]
 """A function like `fair_cycles.find_lasso`."""
 
 
-class Hit:
+class ViolationSite:
     """The first violation of a property bit: `action` from state `row` at `depth`, or (action -1) that state."""
 
     def __init__(self, depth: int, row: int, action: int) -> None:
@@ -70,34 +70,36 @@ class Hit:
 class Search:
     """One search of a state space. `wanted` has a bit mask for each property; the search stops if all are violated."""
 
-    def __init__(self, space: StateSpace, decoder: Decoder, judge: UserJudge, watch: Watch, wanted: list[int]) -> None:
+    def __init__(
+        self, space: StateSpace, decoder: Decoder, monitor: PropertyMonitor, watch: LimitMonitor, wanted: list[int]
+    ) -> None:
         self.space = space
         self.decoder = decoder
-        self.judge = judge
+        self.monitor = monitor
         self.watch = watch
         self.wanted = wanted
-        self.initial = space.initial_row()
-        self.hits: dict[int, Hit] = {}
+        self.initial = space.initial_state()
+        self.violations: dict[int, ViolationSite] = {}
         self.states = 1
         self.transitions = 0
         self.depth = 0
         self.complete = False
-        self.workers: tuple[Worker, ...] = ()
-        self.block = max(1, min(BLOCK, 200_000 // self.most_successors))
+        self.workers: tuple[ThreadBuffers, ...] = ()
+        self.block = max(1, min(BLOCK_SIZE, 200_000 // self.max_successors))
 
-    def judge_initial_state(self) -> None:
+    def check_initial_state(self) -> None:
         """Record the violations in the initial state. Call this before `run`."""
-        if self.judge.active:
-            self.judge.judge_objects()
+        if self.monitor.active:
+            self.monitor.check_new_objects()
         flags = int(np.bitwise_or.reduce(self.space.locals.flags[self.initial[: self.space.processes]]))
-        for bit in bits_in(flags):
-            self.hits[bit] = Hit(0, 0, -1)
+        for bit in split_bits(flags):
+            self.violations[bit] = ViolationSite(0, 0, -1)
 
     def run(self) -> None:
         """Search until all states are explored, a limit is reached or every property is violated."""
         raise NotImplementedError
 
-    def schedule_to(self, hit: Hit) -> tuple[Schedule, Array, Array]:
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
         """Return the run to a violation, and the state vectors before and after its last event."""
         raise NotImplementedError
 
@@ -111,62 +113,62 @@ class Search:
         """An upper bound on the probability that a fingerprint collision hid a state; None without fingerprints."""
         return None
 
-    def weights(self, bundle: str) -> Array:
+    def multiplicities(self, table: str) -> Array:
         """Return how often each entry of the table `locals` or `packets` counts: 1 if it was reached, else 0."""
-        objects = getattr(self.space, bundle)
+        objects = getattr(self.space, table)
         reached: Array = objects.reached[: objects.size[0]]
         return reached
 
-    def lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+    def search_lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
         """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
         return None
 
     @property
-    def decided(self) -> bool:
+    def is_decided(self) -> bool:
         """Whether there are requested properties and each has been violated."""
-        return bool(self.wanted) and all(any(bit & bits for bit in self.hits) for bits in self.wanted)
+        return bool(self.wanted) and all(any(bit & bits for bit in self.violations) for bits in self.wanted)
 
     @property
-    def most_successors(self) -> int:
+    def max_successors(self) -> int:
         """An upper bound on the number of successors of a state."""
         space = self.space
-        actions = 3 * space.most_packets + space.processes * (int(space.choices.shape[1]) + 3) + 1
+        actions = 3 * space.max_packets + space.processes * (int(space.choices.shape[1]) + 3) + 1
         if space.graded:
-            actions = space.most_packets + space.processes * (int(space.choices.shape[1]) + 1)
-        ways = space.model.most_alternatives
+            actions = space.max_packets + space.processes * (int(space.choices.shape[1]) + 1)
+        ways = space.model.max_alternatives
         if space.system.channel == RENDEZVOUS:
-            combinations: int = min(ALTERNATIVES, ways ** (1 + space.model.most_transmitted))
+            combinations: int = min(MAX_ALTERNATIVES, ways ** (1 + space.model.max_transmitted))
             return actions * ways + int(space.choices.size) * (combinations - ways) + 1
         return actions * ways + 1
 
-    def block_size(self, kept: int) -> int:
+    def block_size(self, stored: int) -> int:
         """Return how many states to expand at once: fewer near the limit on states, to limit the overshoot."""
         if self.space.system.channel == RENDEZVOUS:  # alternatives multiply, and are known only as the search goes on
-            self.block = max(1, min(self.block, 1_000_000 // self.most_successors))
+            self.block = max(1, min(self.block, 1_000_000 // self.max_successors))
         if self.watch.limits.states is None:
             return self.block
-        return max(1, min(self.block, (self.watch.limits.states - kept) // self.most_successors))
+        return max(1, min(self.block, (self.watch.limits.states - stored) // self.max_successors))
 
-    def tables(self, worker: Worker) -> tuple[Any, ...]:
+    def kernel_arguments(self, worker: ThreadBuffers) -> tuple[Any, ...]:
         """Return the arguments that all kernels of `successors` share."""
         return expansion_arguments(self.space, self.space, worker)
 
-    def new_worker(self, rows: int) -> Worker:
+    def new_buffers(self, rows: int) -> ThreadBuffers:
         """Allocate the buffers to expand `rows` states at a time."""
         space = self.space
-        capacity = rows * self.most_successors
+        capacity = rows * self.max_successors
         width = len(self.initial)
-        return Worker(
-            space.new_missing(rows, self.most_successors),
-            Found(np.zeros(1, np.int64), np.zeros(BITS, np.int64), np.zeros(BITS, np.int64)),
-            Scratch(np.zeros(space.most_packets, np.int64), np.zeros(space.most_packets, np.bool_)),
+        return ThreadBuffers(
+            space.new_missing(rows, self.max_successors),
+            FirstViolations(np.zeros(1, np.int64), np.zeros(PROPERTY_BITS, np.int64), np.zeros(PROPERTY_BITS, np.int64)),
+            Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_)),
             Successors(
                 np.zeros((capacity, width), np.int32), np.zeros(capacity, np.uint64), np.zeros(capacity, np.int32),
                 np.zeros(capacity, np.int32), np.zeros(1, np.int64),
             ),
         )  # fmt: skip
 
-    def prepare(self, worker: Worker, rows: int) -> None:
+    def reset_buffers(self, worker: ThreadBuffers, rows: int) -> None:
         """Empty a thread's buffers, and reserve capacity for the successors and missing steps of `rows` states."""
         missing, space = worker.missing, self.space
         for count in (
@@ -175,73 +177,75 @@ class Search:
         ):  # fmt: skip
             count[0] = 0
         worker.successors.size[0] = 0
-        worker.found.mask[0] = sum(self.hits)
-        reserve(worker.successors, rows * self.most_successors)
+        worker.found.mask[0] = sum(self.violations)
+        reserve(worker.successors, rows * self.max_successors)
         for array, each in (
-            (missing.pairs, space.most_missing_pairs(self.most_successors)), (missing.locals, space.processes),
+            (missing.pairs, space.max_missing_pairs(self.max_successors)), (missing.locals, space.processes),
             (missing.others, space.processes), (missing.joints, 1), (missing.rows, 1),
         ):  # fmt: skip
             if len(array) < rows * each:
                 array.resize((rows * each, *array.shape[1:]), refcheck=False)
 
-    def fill_in(self, missing: Missing) -> bool:
+    def compute_missing(self, missing: MissingSteps) -> bool:
         """Compute the missing local steps; return False if interrupted."""
         if missing.length[0]:
             self.widen(int(missing.length[0]))
-        if not self.space.complete(missing, self.watch.interrupted):
+        if not self.space.compute_missing(missing, self.watch.is_interrupted):
             return False
-        if self.judge.active:
-            self.judge.judge_new(missing)
+        if self.monitor.active:
+            self.monitor.check_new_steps(missing)
         return True
 
     def widen(self, length: int) -> None:
         """Lengthen all state vectors to hold more packets in transit. Raises ModelError beyond `MAX_IN_TRANSIT`."""
         if length == TOO_MANY_ALTERNATIVES:
-            raise ModelError(f"{self.space.calls.loaded.name}: more than {ALTERNATIVES} alternatives in one rendezvous")
-        if length - self.space.system.head > MOST_IN_TRANSIT:
             raise ModelError(
-                f"{self.space.calls.loaded.name}: more than {MOST_IN_TRANSIT} packets in transit: does a step transmit "
+                f"{self.space.calls.loaded.name}: more than {MAX_ALTERNATIVES} alternatives in one rendezvous"
+            )
+        if length - self.space.system.head > MAX_IN_TRANSIT:
+            raise ModelError(
+                f"{self.space.calls.loaded.name}: more than {MAX_IN_TRANSIT} packets in transit: does a step transmit "
                 "without end? Bound what it repeats"
             )
         length += 8
-        self.space.most_packets = length - self.space.system.head
-        self.initial = widened(self.initial, length)
+        self.space.max_packets = length - self.space.system.head
+        self.initial = pad_states(self.initial, length)
         for worker in self.workers:
             worker.successors.size[0] = 0
-        self.workers = tuple(self.new_worker(1) for _ in self.workers)
+        self.workers = tuple(self.new_buffers(1) for _ in self.workers)
 
-    def new_rows(self, likely: int, spare: int = 0) -> Rows:
+    def new_store(self, expected: int, spare: int = 0) -> StateStore:
         """Return an empty store for `expected` states, plus `spare` entries that take no memory until written."""
-        width, capacity = len(self.initial), likely + spare
-        return Rows(
+        width, capacity = len(self.initial), expected + spare
+        return StateStore(
             np.zeros((capacity, width), np.int32), np.zeros(capacity, np.int32), np.zeros(capacity, np.int32),
-            new_table(likely, np.uint64), np.zeros(1, np.int64),
+            new_hash_index(expected, np.uint64), np.zeros(1, np.int64),
         )  # fmt: skip
 
-    def first_rows(self) -> Rows:
+    def new_initial_store(self) -> StateStore:
         """Return a store that holds the initial state."""
-        rows = self.new_rows(64)
+        rows = self.new_store(64)
         rows.row[0] = self.initial
         rows.parent[0] = rows.action[0] = -1
         rows.size[0] = 1
-        refill_rows(rows.table, rows, self.space.system.head)
+        rehash_states(rows.table, rows, self.space.system.head)
         return rows
 
-    def enlarge(self, rows: Rows, extra: int) -> Rows:
+    def reserve_store(self, rows: StateStore, extra: int) -> StateStore:
         """Return the store with capacity for `extra` more states."""
         reserve(rows, extra)
         needed = int(rows.size[0]) + extra
-        if needed > len(rows.table) * FULL:
-            table: Array = new_table(needed, np.uint64)
-            refill_rows(table, rows, self.space.system.head)
+        if needed > len(rows.table) * MAX_LOAD:
+            table: Array = new_hash_index(needed, np.uint64)
+            rehash_states(table, rows, self.space.system.head)
             rows = rows._replace(table=table)
         return rows
 
-    def run_of(self, actions: list[int]) -> tuple[Schedule, Array, Array]:
+    def replay_actions(self, actions: list[int]) -> tuple[Schedule, Array, Array]:
         """Return the events of a sequence of actions, and the state vectors before and after the last one."""
         self.decoder.successor = self.successor
-        _, before = self.decoder.schedule(self.initial, actions[:-1])
-        schedule, after = self.decoder.schedule(self.initial, actions)
+        _, before = self.decoder.decode_path(self.initial, actions[:-1])
+        schedule, after = self.decoder.decode_path(self.initial, actions)
         return schedule, before, after
 
     def successor(self, row: Array, action: int) -> Array:
@@ -250,48 +254,50 @@ class Search:
 
     def successors(self, row: Array) -> list[tuple[int, Array]]:
         """Return the enabled actions of a state, each with the state vector to which it leads."""
-        found = self._expanded(row[None]).successors
+        found = self._expand_on_demand(row[None]).successors
         size = int(found.size[0])
         return list(zip(found.action[:size].tolist(), found.row[:size].copy(), strict=True))
 
-    def _expanded(self, rows: Array) -> Worker:
+    def _expand_on_demand(self, rows: Array) -> ThreadBuffers:
         """Expand these states outside the search's own order; return the buffers with their successors."""
         while True:
-            rows = widened(rows, len(self.initial))
+            rows = pad_states(rows, len(self.initial))
             worker = self.workers[0]
-            self.prepare(worker, len(rows))
+            self.reset_buffers(worker, len(rows))
             worker.found.mask[0] = 0
-            expand_rows(rows, rows, 2 * np.arange(len(rows), dtype=np.int32), 0, len(rows), *self.tables(worker))
+            expand_states(
+                rows, rows, 2 * np.arange(len(rows), dtype=np.int32), 0, len(rows), *self.kernel_arguments(worker)
+            )
             if not worker.missing.row_count[0]:
                 return worker
             if worker.missing.length[0]:
                 self.widen(int(worker.missing.length[0]))
-            self.space.complete(worker.missing, lambda: False)
-            if self.judge.active and self.judge.across.items:
-                self.judge.judge_new(worker.missing)
+            self.space.compute_missing(worker.missing, lambda: False)
+            if self.monitor.active and self.monitor.global_monitor.items:
+                self.monitor.check_new_steps(worker.missing)
 
-    def judge_across(self, rows: Array, hit_at: Callable[[int], Hit]) -> None:
+    def check_global(self, rows: Array, site_at: Callable[[int], ViolationSite]) -> None:
         """Check the global properties on reachable states; `site_at` builds the violation for an index in `rows`."""
-        across = self.judge.across
+        across = self.monitor.global_monitor
         for bit, item in across.items.items():
-            if bit in self.hits or not len(rows):
+            if bit in self.violations or not len(rows):
                 continue
             if item == "SendProgress":
                 wrong = np.flatnonzero(self.refused_sends(rows).any(axis=1))
             else:
-                wrong = across.wrong_rows(bit, rows)
+                wrong = across.find_violations(bit, rows)
             if item in LIVENESS and len(wrong):
                 across.pending.add(bit)
-                wrong = wrong[self._quiescent(rows[wrong])]
+                wrong = wrong[self._find_quiescent(rows[wrong])]
             if len(wrong):
-                self.hits[bit] = hit_at(int(wrong[0]))
+                self.violations[bit] = site_at(int(wrong[0]))
 
     def refused_sends(self, rows: Array) -> Array:
         """Return the sends that the bound allows but that have no transition: Booleans (states, processes * width)."""
         space, system = self.space, self.space.system
         locals_, processes = rows[:, : system.processes], np.arange(system.processes)
         sent = space.locals.sent[locals_]
-        may_send = (sent < system.most_sends_each) & (space.locals.model[locals_] != DOWN)
+        may_send = (sent < system.most_sends_each) & (space.locals.model[locals_] != CRASHED_ID)
         may_send &= sent.sum(axis=1, keepdims=True) < system.most_sends
         choices = space.choices >= 0
         if len(space.script.on):
@@ -300,17 +306,17 @@ class Search:
             choices = space.script.choice[line][:, :, None] == np.arange(system.width)
         refused: Array = (may_send[:, :, None] & choices).reshape(len(rows), -1)
         asking = np.flatnonzero(refused.any(axis=1))
-        found = self._expanded(rows[asking]).successors
-        place = found.action[: found.size[0]] // ALTERNATIVES
+        found = self._expand_on_demand(rows[asking]).successors
+        place = found.action[: found.size[0]] // MAX_ALTERNATIVES
         sends = np.flatnonzero(place < refused.shape[1])
         refused[asking[found.parent[sends] >> 1], place[sends]] = False
         return refused
 
     def progress_steps(self, rows: Array) -> tuple[Array, Array, Array]:
         """Return all transitions except faults and unscripted sends: source indices, actions and successors."""
-        found, system = self._expanded(rows).successors, self.space.system
+        found, system = self._expand_on_demand(rows).successors, self.space.system
         size, n = int(found.size[0]), system.processes
-        place = found.action[:size] // ALTERNATIVES - n * system.width  # the layout is described in `successors`
+        place = found.action[:size] // MAX_ALTERNATIVES - n * system.width  # the layout is described in `successors`
         moves = np.where(place < 0, len(self.space.script.on) > 0, (place <= n) | ((place > 3 * n) & (place % 3 == 1)))
         return found.parent[:size][moves] >> 1, found.action[:size][moves], found.row[:size][moves]
 
@@ -318,27 +324,27 @@ class Search:
         """Return the packets of a state whose receipt only an `arrive` line of the scenario prevents."""
         if not self.space.script.arrived.any():
             return []
-        worker, system = self._expanded(row[None]), self.space.system
-        places = worker.successors.action[: worker.successors.size[0]] // ALTERNATIVES
+        worker, system = self._expand_on_demand(row[None]), self.space.system
+        places = worker.successors.action[: worker.successors.size[0]] // MAX_ALTERNATIVES
         first = system.processes * (system.width + 3) + 1
         packets = enumerate(row[system.head :].tolist())
         return [packet for i, packet in packets if packet and worker.scratch.allowed[i] and first + 3 * i not in places]
 
-    def _quiescent(self, rows: Array) -> list[int]:
+    def _find_quiescent(self, rows: Array) -> list[int]:
         """Return the indices of the states in which no progress step is enabled."""
         still = np.setdiff1d(np.arange(len(rows)), self.progress_steps(rows)[0])
         return [index for index in still.tolist() if not self.held_by_scenario(rows[index])]
 
-    def collect(self, found: Found, depth_of: Callable[[int], int]) -> None:
+    def collect_violations(self, found: FirstViolations, depth_of: Callable[[int], int]) -> None:
         """Copy the violations that a kernel has recorded, for the properties that have none yet."""
-        for bit in bits_in(int(found.mask[0])):
-            if bit not in self.hits:
+        for bit in split_bits(int(found.mask[0])):
+            if bit not in self.violations:
                 position = bit.bit_length() - 1
                 row = int(found.row[position])
-                self.hits[bit] = Hit(depth_of(row), row, int(found.action[position]))
+                self.violations[bit] = ViolationSite(depth_of(row), row, int(found.action[position]))
 
 
-def expansion_arguments(space: Any, marked: Any, worker: Worker) -> tuple[Any, ...]:
+def expansion_arguments(space: Any, marked: Any, worker: ThreadBuffers) -> tuple[Any, ...]:
     """Return the arguments of the kernels of `successors`: `locals` and `packets` of `marked`, others of `space`."""
     return (
         space.pasts, space.sends, space.held, marked.locals, marked.packets, space.steps, space.known_steps,
@@ -347,12 +353,12 @@ def expansion_arguments(space: Any, marked: Any, worker: Worker) -> tuple[Any, .
     )  # fmt: skip
 
 
-def widened(rows: Array, length: int) -> Array:
+def pad_states(rows: Array, length: int) -> Array:
     """Return the state vectors padded with zeros to `length`."""
     missing = length - rows.shape[-1]
     return np.pad(rows, [(0, 0)] * (rows.ndim - 1) + [(0, missing)]) if missing > 0 else rows
 
 
-def bits_in(flags: int) -> list[int]:
+def split_bits(flags: int) -> list[int]:
     """Split a mask into its single bits."""
-    return [1 << position for position in range(BITS) if flags >> position & 1]
+    return [1 << position for position in range(PROPERTY_BITS) if flags >> position & 1]

@@ -20,159 +20,159 @@ from typing import Any, BinaryIO, NamedTuple
 
 from precede.models import Step
 
-from ..portable import can_fork, processors
+from ..portable import can_fork, cpu_count
 from .arrays import Array
-from .model_answers import Block, Known, ModelAnswers, Part
-from .shared_blocks import Sharing
+from .model_answers import InternedValues, ResultBlock, ResultStore, WorkerReply
+from .shared_blocks import BlockQueue
 
-MANY = 700
+MIN_FORK_BATCH = 700
 """The smallest batch of calls for which forking pays off."""
-BLOCK = 64
+BLOCK_SIZE = 64
 """The number of calls in a block."""
 
-alone = False
+forking_disabled = False
 """Set this to prevent forking when other workers already use all processors."""
 
-Ask = Callable[..., Sequence[Step]]
+ModelCall = Callable[..., Sequence[Step]]
 Interrupted = Callable[[], bool]
 Meanwhile = Callable[[], None]
 
 
-class Turn(NamedTuple):
+class CallBatch(NamedTuple):
     """One batch for the worker: the kind of call, the arguments, and the interned values that are new to it."""
 
     kind: int
-    questions: Array
-    new: Known
+    requests: Array
+    new: InternedValues
 
 
-def nothing() -> None:
+def do_nothing() -> None:
     """Do nothing: the default for `meanwhile`."""
 
 
-class Helping:
+class ParallelCaller:
     """Calls the model, sharing large batches with a worker process."""
 
-    def __init__(self, model: ModelAnswers, kinds: Sequence[Ask]) -> None:
+    def __init__(self, model: ResultStore, functions: Sequence[ModelCall]) -> None:
         """`functions` has one function for each kind of call; each takes the integers of one request."""
         self._model = model
-        self._kinds = kinds
-        self._helper: Helper | None = None
+        self._functions = functions
+        self._worker: WorkerProcess | None = None
         self._in_batch = False
 
     def is_busy(self) -> bool:
         """Return whether the worker process is making calls now."""
-        return self._in_batch and self._helper is not None and self._helper.sharing.has_free_blocks
+        return self._in_batch and self._worker is not None and self._worker.block_queue.has_free_blocks
 
-    def ask_all(
-        self, kind: int, questions: Array, interrupted: Interrupted, meanwhile: Meanwhile = nothing
+    def call_all(
+        self, kind: int, requests: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing
     ) -> list[int] | None:
         """Call the model for each request; return the index of each result, or None if interrupted.
 
         This process runs `meanwhile` before it takes its share. Model calls within `meanwhile` are not shared.
         """
-        model, ask = self._model, self._kinds[kind]
-        helper = self._help(len(questions), interrupted)
+        model, call = self._model, self._functions[kind]
+        helper = self._get_worker(len(requests), interrupted)
         if helper is None:
             meanwhile()
-            return answered_in_turn(model, ask, questions, interrupted)
+            return call_sequentially(model, call, requests, interrupted)
         model.flush()
         base = model.sizes
         mine: list[int] | None = None
-        part: Part | None = None
+        reply: WorkerReply | None = None
         self._in_batch = True
         try:
-            helper.begin(Turn(kind, questions, model.known_since(helper.told)))
-            helper.told = base
+            helper.begin(CallBatch(kind, requests, model.interned_since(helper.synced)))
+            helper.synced = base
             meanwhile()
-            mine = self._answered_here(helper.sharing, ask, questions, interrupted)
+            mine = self._call_own_share(helper.block_queue, call, requests, interrupted)
             if mine is not None:
-                part = helper.end()
+                reply = helper.end()
         finally:
             self._in_batch = False
-            if part is None:
-                self._dismiss()
+            if reply is None:
+                self._stop_worker()
         if mine is None:
             return None
-        theirs = part.blocks if part else []
-        first = blocks_of(questions) - len(theirs)
-        left = answered_in_turn(model, ask, questions[len(mine) : first * BLOCK], interrupted)
-        if left is None or part is None:
+        worker_blocks = reply.blocks if reply else []
+        first = count_blocks(requests) - len(worker_blocks)
+        left = call_sequentially(model, call, requests[len(mine) : first * BLOCK_SIZE], interrupted)
+        if left is None or reply is None:
             return None if left is None else mine + left
-        twice = max(0, blocks_of(mine) - first)  # blocks that both have taken
-        return mine + left + model.enter(part._replace(blocks=theirs[twice:]), base)
+        twice = max(0, count_blocks(mine) - first)  # blocks that both have taken
+        return mine + left + model.merge_reply(reply._replace(blocks=worker_blocks[twice:]), base)
 
-    def _answered_here(
-        self, sharing: Sharing, ask: Ask, questions: Array, interrupted: Interrupted
+    def _call_own_share(
+        self, queue: BlockQueue, call: ModelCall, requests: Array, interrupted: Interrupted
     ) -> list[int] | None:
         """Make the calls of the blocks that this process takes; return their result indices, or None."""
         values: list[int] = []
-        for block in range(blocks_of(questions)):
-            if not sharing.take_first(block):
+        for block in range(count_blocks(requests)):
+            if not queue.take_first(block):
                 break
-            answers = answered_in_turn(self._model, ask, questions_of(block, questions), interrupted)
+            answers = call_sequentially(self._model, call, slice_block(block, requests), interrupted)
             if answers is None:
                 return None
             values += answers
         return values
 
-    def _help(self, count: int, interrupted: Interrupted) -> Helper | None:
+    def _get_worker(self, count: int, interrupted: Interrupted) -> WorkerProcess | None:
         """Return the worker process, forking it if a batch of `count` calls is worth it; else None.
 
         Forking needs a second processor, a built-in model (a user's model may have side effects) and a single thread (a
         fork does not copy threads).
         """
-        if self._helper is not None:
-            return self._helper if count > BLOCK and not self._in_batch else None
-        is_known = self._model.calls.loaded.built_in and not alone
-        if count >= MANY and is_known and can_fork() and processors() > 1:
-            self._helper = Helper(self._model, self._kinds, interrupted)
-        return self._helper
+        if self._worker is not None:
+            return self._worker if count > BLOCK_SIZE and not self._in_batch else None
+        is_known = self._model.calls.loaded.built_in and not forking_disabled
+        if count >= MIN_FORK_BATCH and is_known and can_fork() and cpu_count() > 1:
+            self._worker = WorkerProcess(self._model, self._functions, interrupted)
+        return self._worker
 
-    def _dismiss(self) -> None:
-        if self._helper is not None:
-            self._helper.dismiss()
-            self._helper = None
+    def _stop_worker(self) -> None:
+        if self._worker is not None:
+            self._worker.stop()
+            self._worker = None
 
 
-class Helper:
+class WorkerProcess:
     """A handle on the worker process, which is killed when the handle is released."""
 
-    def __init__(self, model: ModelAnswers, kinds: Sequence[Ask], interrupted: Interrupted) -> None:
+    def __init__(self, model: ResultStore, functions: Sequence[ModelCall], interrupted: Interrupted) -> None:
         model.flush()
-        self.told = model.sizes
+        self.synced = model.sizes
         """The snapshot up to which the worker knows our interned values."""
-        self.sharing = Sharing()
-        turns, telling = os.pipe()
-        hearing, parts = os.pipe()
+        self.block_queue = BlockQueue()
+        batch_pipe, writer = os.pipe()
+        reader, reply_pipe = os.pipe()
         process = os.fork()
         if not process:
-            os.close(telling)
-            os.close(hearing)
-            _serve(model, kinds, interrupted, turns, parts, self.sharing)
-        os.close(turns)
-        os.close(parts)
-        self._telling = os.fdopen(telling, "wb")
-        self._hearing = os.fdopen(hearing, "rb")
-        self.dismiss = weakref.finalize(self, _dismiss, os.getpid(), process, self._telling, self._hearing)
+            os.close(writer)
+            os.close(reader)
+            _serve(model, functions, interrupted, batch_pipe, reply_pipe, self.block_queue)
+        os.close(batch_pipe)
+        os.close(reply_pipe)
+        self._to_worker = os.fdopen(writer, "wb")
+        self._from_worker = os.fdopen(reader, "rb")
+        self.stop = weakref.finalize(self, _kill_worker, os.getpid(), process, self._to_worker, self._from_worker)
 
-    def begin(self, turn: Turn) -> None:
+    def begin(self, batch: CallBatch) -> None:
         """Send a batch to the worker. If the worker has died, `end` notices."""
-        self.sharing.begin(blocks_of(turn.questions))
+        self.block_queue.begin(count_blocks(batch.requests))
         with suppress(BrokenPipeError):
-            pickle.dump(turn, self._telling)
-            self._telling.flush()
+            pickle.dump(batch, self._to_worker)
+            self._to_worker.flush()
 
-    def end(self) -> Part | None:
+    def end(self) -> WorkerReply | None:
         """Wait for the results. None means that a call failed; the caller repeats it to get the full error."""
         try:
-            part: Part | None = pickle.load(self._hearing)  # a fork of this process wrote it
+            reply: WorkerReply | None = pickle.load(self._from_worker)  # a fork of this process wrote it
         except EOFError:
             return None
-        return part
+        return reply
 
 
-def _dismiss(owner: int, process: int, *pipes: BinaryIO) -> None:
+def _kill_worker(owner: int, process: int, *pipes: BinaryIO) -> None:
     if os.getpid() != owner:  # a later fork of the owner inherits this object
         return
     os.kill(process, signal.SIGKILL)
@@ -183,52 +183,59 @@ def _dismiss(owner: int, process: int, *pipes: BinaryIO) -> None:
 
 
 def _serve(
-    model: ModelAnswers, kinds: Sequence[Ask], interrupted: Interrupted, turns: int, parts: int, sharing: Sharing
+    model: ResultStore,
+    functions: Sequence[ModelCall],
+    interrupted: Interrupted,
+    batch_pipe: int,
+    reply_pipe: int,
+    queue: BlockQueue,
 ) -> None:
     """Process batches until the main process closes the pipe or a call fails. Never returns."""
     try:
         gc.disable()  # a collection would copy all memory
         signal.signal(signal.SIGINT, signal.SIG_IGN)  # the main process stops the worker
-        model.judge_facts = False
+        model.check_facts = False
         known = model.sizes
-        with os.fdopen(turns, "rb") as told, os.fdopen(parts, "wb") as telling:
+        with os.fdopen(batch_pipe, "rb") as incoming, os.fdopen(reply_pipe, "wb") as writer:
             while True:
-                turn: Turn = pickle.load(told)
-                model.put_since(known, turn.new)
+                batch: CallBatch = pickle.load(incoming)
+                model.replace_since(known, batch.new)
                 known = model.sizes
                 model.calls.forget_marks()
-                blocks: list[Block] = []
-                for block in reversed(range(blocks_of(turn.questions))):
-                    if not sharing.take_last(block):
+                blocks: list[ResultBlock] = []
+                for block in reversed(range(count_blocks(batch.requests))):
+                    if not queue.take_last(block):
                         break
-                    questions = questions_of(block, turn.questions)
-                    values = answered_in_turn(model, kinds[turn.kind], questions, interrupted)
+                    requests = slice_block(block, batch.requests)
+                    values = call_sequentially(model, functions[batch.kind], requests, interrupted)
                     if values is None:
                         return
-                    blocks.append(model.block_of(values))
-                pickle.dump(model.part_since(known, blocks[::-1]), telling)
-                telling.flush()
+                    blocks.append(model.take_block(values))
+                pickle.dump(model.build_reply(known, blocks[::-1]), writer)
+                writer.flush()
     except BaseException:  # the main process sees the closed pipe and repeats the call itself
         pass
     finally:
         os._exit(0)
 
 
-def blocks_of(questions: Sequence[Any] | Array) -> int:
+def count_blocks(requests: Sequence[Any] | Array) -> int:
     """Return the number of blocks needed for these requests or results."""
-    return -(-len(questions) // BLOCK)
+    return -(-len(requests) // BLOCK_SIZE)
 
 
-def questions_of(block: int, questions: Array) -> Array:
+def slice_block(block: int, requests: Array) -> Array:
     """Return the requests of one block."""
-    return questions[block * BLOCK : (block + 1) * BLOCK]
+    return requests[block * BLOCK_SIZE : (block + 1) * BLOCK_SIZE]
 
 
-def answered_in_turn(model: ModelAnswers, ask: Ask, questions: Array, interrupted: Interrupted) -> list[int] | None:
+def call_sequentially(
+    model: ResultStore, call: ModelCall, requests: Array, interrupted: Interrupted
+) -> list[int] | None:
     """Make the calls in this process; return the index of each result, or None if interrupted."""
     values = []
-    for question in questions.tolist():
+    for request in requests.tolist():
         if interrupted():
             return None
-        values.append(model.store(ask(*question)))
+        values.append(model.store(call(*request)))
     return values

@@ -5,7 +5,7 @@ from __future__ import annotations
 import mmap
 
 
-class Sharing:
+class BlockQueue:
     """A lock-free queue in shared memory: one process takes blocks from the front, the other from the back.
 
     Create it before the fork. When both processes reach a block at the same moment, both or neither may take it; the

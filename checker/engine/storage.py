@@ -6,18 +6,18 @@ import numpy as np
 
 from .arrays import (
     Array,
-    Held,
-    Joints,
+    HeldLists,
+    IntMap,
+    JointStates,
     JointSteps,
-    Locals,
+    LocalStates,
     LocalSteps,
-    Map,
     Packets,
     Pasts,
     Pool,
     Sends,
     Timelines,
-    new_table,
+    new_hash_index,
     reserve,
     reserve_hashed,
 )
@@ -28,29 +28,29 @@ class Storage:
 
     def __init__(self, processes: int, words: int) -> None:
         """Create the tables, empty except for the entries that stand for "none"."""
-        n, w, room = processes, words, 256
+        n, w, capacity = processes, words, 256
 
         def ints(*shape: int) -> Array:
-            return np.zeros((room, *shape), np.int32)
+            return np.zeros((capacity, *shape), np.int32)
 
         def hashes() -> Array:
-            return np.zeros(room, np.uint64)
+            return np.zeros(capacity, np.uint64)
 
         def masks(*shape: int) -> Array:
-            return np.zeros((room, *shape, w), np.uint64)
+            return np.zeros((capacity, *shape, w), np.uint64)
 
         def bytes_() -> Array:
-            return np.zeros(room, np.uint8)
+            return np.zeros(capacity, np.uint8)
 
         def size(start: int = 0) -> Array:
             return np.array([start], np.int64)
 
         def table() -> Array:
-            return new_table(room)
+            return new_hash_index(capacity)
 
-        def new_map() -> Map:
-            keys = new_table(room, np.uint64)
-            return Map(keys, np.zeros(len(keys), np.int32), size())
+        def new_map() -> IntMap:
+            keys = new_hash_index(capacity, np.uint64)
+            return IntMap(keys, np.zeros(len(keys), np.int32), size())
 
         self.pasts = Pasts(ints(), ints(n), masks(), masks(n), masks(n), ints(), hashes(), table(), size())
         self.timelines = Timelines(ints(), ints(), ints(), ints(), ints(), masks(), hashes(), table(), size(1))
@@ -59,8 +59,8 @@ class Storage:
             table(), table(), size(1),
         )  # fmt: skip
         self.sends.past[0] = -1
-        self.held = Held(ints(), ints(), hashes(), table(), size(1))
-        self.locals = Locals(
+        self.held = HeldLists(ints(), ints(), hashes(), table(), size(1))
+        self.locals = LocalStates(
             ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), bytes_(), hashes(), table(), size()
         )
         self.packets = Packets(ints(), ints(), ints(), ints(), ints(), ints(), bytes_(), hashes(), table(), size(1))
@@ -69,11 +69,11 @@ class Storage:
         self.steps = LocalSteps(ints(), ints(), ints(), ints(), ints(), size())
         self.send_steps = Pool(ints(), size())
         self.local_packets = Pool(ints(), size())
-        self.joints = Joints(ints(n), ints(), hashes(), table(), size())
+        self.joints = JointStates(ints(n), ints(), hashes(), table(), size())
         self.joint_steps = JointSteps(ints(n), ints(), ints(), size())
-        self.known_steps, self.receive_answers, self.send_answers = new_map(), new_map(), new_map()
+        self.known_steps, self.receive_cache, self.send_cache = new_map(), new_map(), new_map()
 
-    def make_room(self, steps: int, delivered: int, transmitted: int, held: int) -> None:
+    def reserve_steps(self, steps: int, delivered: int, transmitted: int, held: int) -> None:
         """Reserve capacity for `steps` local steps. The other arguments are upper bounds for a single step."""
         pasts = steps * (delivered + 1) + 1
         self.pasts = reserve_hashed(self.pasts, pasts)

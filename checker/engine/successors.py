@@ -11,41 +11,41 @@ from __future__ import annotations
 
 import numpy as np
 
-from .arrays import DOWN
+from .arrays import CRASHED_ID
 from .compiled import inlined, kernel, prefetch
 from .enabled_actions import (
     RENDEZVOUS,
     UNKNOWN_STEP,
-    can_move,
-    has_arrived,
-    is_undelivered,
+    has_spontaneous_step,
+    has_undelivered,
     look_up_others,
     look_up_receive,
     look_up_receives,
     look_up_sends,
     prefetch_look_ups,
+    scenario_allows,
     select_receives,
 )
-from .interning import joint_of
+from .interning import find_joint
 from .local_steps import WAITS_NEEDLESSLY
-from .local_verdicts import NEEDLESS_DELAY, PACKET_MISSING, PACKET_REDUNDANT, STUCK
+from .local_verdicts import DEADLOCK, NEEDLESS_DELAY, PACKET_MISSING, PACKET_REDUNDANT
 from .pasts import is_subset
 from .rows import (
     add_successor,
+    apply_step,
     faults_used,
     hash_item,
-    hash_row,
+    hash_state,
     insert_packet,
     is_repeated,
-    note,
+    record_bits,
     remove_packet,
     start_successor,
-    take_step,
     transmit,
     use_fault,
 )
 
-ALTERNATIVES = 1024
+MAX_ALTERNATIVES = 1024
 
 TOO_MANY_ALTERNATIVES = 1 << 30
 """In `MissingSteps.length`: a rendezvous has more than `MAX_ALTERNATIVES` combinations."""
@@ -57,11 +57,11 @@ def add_receives(
     scratch, successors,
 ):  # fmt: skip
     """Add the successors by the receipts that the channel allows. `base` is the hash of `row`."""
-    first = first_packet_place(system)
+    first = first_packet_action(system)
     for index in range(count):
         if not scratch.allowed[index]:
             continue
-        if len(script.on) > 0 and not has_arrived(
+        if len(script.on) > 0 and not scenario_allows(
             row, count, system.head, index, script, pasts, sends, held, locals, packets, scratch.allowed
         ):
             continue
@@ -69,7 +69,7 @@ def add_receives(
         step = scratch.status[index]
         alternative = 0
         while step >= 0:
-            action = (first + 3 * index) * ALTERNATIVES + alternative
+            action = (first + 3 * index) * MAX_ALTERNATIVES + alternative
             # inlined by hand, since a call passes every array of every table
             new = successors.row[successors.size[0]]
             for place in range(system.head + index):
@@ -84,7 +84,7 @@ def add_receives(
             hash = base - hash_item(system.head, packet) - hash_item(process, row[process]) + hash_item(process, after)
             if steps.length[step] > 0:
                 hash += transmit(new, step, system, packets, steps, local_packets, missing)
-            note(found, steps.flags[step], number, action)
+            record_bits(found, steps.flags[step], number, action)
             add_successor(successors, hash, number, action)
             alternative += 1
             step = steps.alternative[step]
@@ -132,7 +132,7 @@ def add_rendezvous(
                     continue
                 count = count_alternatives(steps, receipt)
                 receipt, rest, product = receipt + rest % count, rest // count, product * count
-                if product > ALTERNATIVES:
+                if product > MAX_ALTERNATIVES:
                     missing.length[0] = TOO_MANY_ALTERNATIVES
                     return False
                 new[process] = steps.next[receipt]
@@ -151,9 +151,9 @@ def add_rendezvous(
                 if new[process] != row[process]:
                     locals.reached[new[process]] = 1
                     flags |= locals.flags[new[process]]
-            action = place * ALTERNATIVES + alternative
-            note(found, flags, number, action)
-            add_successor(successors, hash_row(new, system.head), number, action)
+            action = place * MAX_ALTERNATIVES + alternative
+            record_bits(found, flags, number, action)
+            add_successor(successors, hash_state(new, system.head), number, action)
         alternative, end = alternative + 1, max(end, product)
     return complete
 
@@ -185,7 +185,7 @@ def add_sends(
                 continue
             alternative = 0
             while step >= 0:
-                action = (process * system.width + choice) * ALTERNATIVES + alternative
+                action = (process * system.width + choice) * MAX_ALTERNATIVES + alternative
                 new = successors.row[successors.size[0]]
                 for place in range(len(row)):
                     new[place] = row[place]
@@ -195,7 +195,7 @@ def add_sends(
                 hash = base - hash_item(process, local) + hash_item(process, after)
                 if steps.length[step] > 0:
                     hash += transmit(new, step, system, packets, steps, local_packets, missing)
-                note(found, steps.flags[step], number, action)
+                record_bits(found, steps.flags[step], number, action)
                 add_successor(successors, hash, number, action)
                 alternative += 1
                 step = steps.alternative[step]
@@ -214,65 +214,65 @@ def add_others(
         step = locals.internal[row[process]] if system.has_internal else -1
         alternative = 0
         while step >= 0:
-            action = (internal + process) * ALTERNATIVES + alternative
+            action = (internal + process) * MAX_ALTERNATIVES + alternative
             new = start_successor(row, successors)
-            hash = base + take_step(new, process, step, system, locals, packets, steps, local_packets, missing)
-            note(found, steps.flags[step], number, action)
+            hash = base + apply_step(new, process, step, system, locals, packets, steps, local_packets, missing)
+            record_bits(found, steps.flags[step], number, action)
             add_successor(successors, hash, number, action)
             alternative += 1
             step = steps.alternative[step]
     if system.has_joint:
-        step = joints.first[joint_of(joints, row, n)]
+        step = joints.first[find_joint(joints, row, n)]
         alternative = 0
         while step >= 0:
-            action = (internal + n) * ALTERNATIVES + alternative
+            action = (internal + n) * MAX_ALTERNATIVES + alternative
             new = start_successor(row, successors)
             for process in range(n):
                 new[process] = joint_steps.next[step, process]
                 locals.reached[new[process]] = 1
-            note(found, joint_steps.flags[step], number, action)
-            add_successor(successors, hash_row(new, system.head), number, action)
+            record_bits(found, joint_steps.flags[step], number, action)
+            add_successor(successors, hash_state(new, system.head), number, action)
             alternative += 1
             step = step + 1 if joint_steps.more[step] != 0 else -1
     if system.head == n:
         return
     for process in range(n):
-        kind = 3 if locals.model[row[process]] == DOWN else 2
+        kind = 3 if locals.model[row[process]] == CRASHED_ID else 2
         if faults_used(row, system, kind) >= (system.restarts if kind == 3 else system.crashes):
             continue
-        action = (internal + n + 1 + (n if kind == 3 else 0) + process) * ALTERNATIVES
+        action = (internal + n + 1 + (n if kind == 3 else 0) + process) * MAX_ALTERNATIVES
         step = locals.fault[row[process]]
         new = start_successor(row, successors)
-        hash = base + take_step(new, process, step, system, locals, packets, steps, local_packets, missing)
+        hash = base + apply_step(new, process, step, system, locals, packets, steps, local_packets, missing)
         hash += use_fault(new, system, kind)
-        note(found, steps.flags[step], number, action)
+        record_bits(found, steps.flags[step], number, action)
         add_successor(successors, hash, number, action)
     for index in range(count):
         packet = row[system.head + index]
         if index > 0 and row[system.head + index - 1] == packet:
             continue
-        place = first_packet_place(system) + 3 * index
+        place = first_packet_action(system) + 3 * index
         if faults_used(row, system, 0) < system.duplicates and not is_repeated(row, system, packets, index):
             new = start_successor(row, successors)
             if not insert_packet(new, system.head, system.queued, packets.channel, packet):
                 missing.length[0] = max(missing.length[0], len(row) + 1)
             hash = base + hash_item(system.head, packet) + use_fault(new, system, 0)
-            add_successor(successors, hash, number, (place + 1) * ALTERNATIVES)
+            add_successor(successors, hash, number, (place + 1) * MAX_ALTERNATIVES)
         if faults_used(row, system, 1) < system.losses:
             new = start_successor(row, successors)
             remove_packet(new, system.head + index)
             hash = base - hash_item(system.head, packet) + use_fault(new, system, 1)
-            add_successor(successors, hash, number, (place + 2) * ALTERNATIVES)
+            add_successor(successors, hash, number, (place + 2) * MAX_ALTERNATIVES)
 
 
 @kernel
-def first_packet_place(system):
+def first_packet_action(system):
     """Return the action index of the first packet's receipt."""
     return system.processes * system.width + 3 * system.processes + 1
 
 
 @inlined
-def expand_row(
+def expand_state(
     row, number, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
     joint_steps, system, script, missing, found, scratch, successors,
 ):  # fmt: skip
@@ -295,14 +295,16 @@ def expand_row(
         prefetch(steps.flags, scratch.status[index])
         prefetch(steps.alternative, scratch.status[index])
         if scratch.status[index] == WAITS_NEEDLESSLY:
-            note(found, NEEDLESS_DELAY, number, -1)
+            record_bits(found, NEEDLESS_DELAY, number, -1)
     if not system.direct:
         for process in range(system.processes):
-            note(found, locals.flags[row[process]] & NEEDLESS_DELAY, number, -1)
+            record_bits(found, locals.flags[row[process]] & NEEDLESS_DELAY, number, -1)
     receivable = select_receives(row, count, system, packets, scratch.status, scratch.allowed)
-    rests = receivable == 0 and (count > 0 or not system.direct) and not can_move(row, system, locals, joints)
-    rests = rests and is_undelivered(row, system, pasts, locals)
-    base = hash_row(row, system.head)
+    is_stuck = (
+        receivable == 0 and (count > 0 or not system.direct) and not has_spontaneous_step(row, system, locals, joints)
+    )
+    is_stuck = is_stuck and has_undelivered(row, system, pasts, locals)
+    base = hash_state(row, system.head)
     add_receives(
         row, number, count, base, system, script, pasts, sends, held, locals, packets, steps, local_packets, missing,
         found, scratch, successors,
@@ -314,9 +316,9 @@ def expand_row(
     ):  # fmt: skip
         successors.size[0] = first
         return False
-    sends_on = len(script.on) > 0 and successors.size[0] > received  # a scripted send is sure to happen
-    if rests and not sends_on:
-        note(found, STUCK, number, -1)
+    will_send = len(script.on) > 0 and successors.size[0] > received  # a scripted send is sure to happen
+    if is_stuck and not will_send:
+        record_bits(found, DEADLOCK, number, -1)
     if not system.direct or system.head > system.processes or system.has_internal:
         add_others(
             row, number, count, base, system, locals, packets, steps, local_packets, joints, joint_steps, missing,
@@ -329,7 +331,7 @@ def expand_row(
 
 
 @kernel
-def expand_rows(
+def expand_states(
     even, odd, numbers, begin, end, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets,
     joints, joint_steps, system, script, missing, found, scratch, successors,
 ):  # fmt: skip
@@ -342,7 +344,7 @@ def expand_rows(
         prefetch_look_ups(even[soon >> 1] if soon & 1 == 0 else odd[soon >> 1], system, locals, packets.to, known_steps)
         number = numbers[place]
         row = even[number >> 1] if number & 1 == 0 else odd[number >> 1]
-        if not expand_row(
+        if not expand_state(
             row, number, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
             joint_steps, system, script, missing, found, scratch, successors,
         ):  # fmt: skip
@@ -363,7 +365,7 @@ def walk_at_random(
     known = found.mask[0]
     for _ in range(budget):
         successors.size[0] = 0
-        if not expand_row(
+        if not expand_state(
             row, 0, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
             joint_steps, system, script, missing, found, scratch, successors,
         ):  # fmt: skip

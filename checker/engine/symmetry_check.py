@@ -8,16 +8,16 @@ from typing import NamedTuple
 
 import numpy as np
 
-from .arrays import FULL, Array, pair_key, place_of
+from .arrays import MAX_LOAD, Array, find_slot, pair_key
 from .compiled import kernel
-from .fingerprints import place_of_name
-from .renaming_hashes import join, name_orbit, scramble
+from .fingerprints import probe_fingerprint
+from .renaming_hashes import hash_orbit, hash_pair, scramble
 
-ROOM = 1 << 20
+MAX_STORED_CALLS = 1 << 20
 """The size of the table of calls. Once it is full, new calls are compared but no longer stored."""
 
 
-class Agreed(NamedTuple):
+class CallOutcomes(NamedTuple):
     """A table from the hash of a call's orbit to the hash of its result."""
 
     calls: Array
@@ -25,13 +25,15 @@ class Agreed(NamedTuple):
     size: Array
 
 
-def new_agreed() -> Agreed:
+def new_call_outcomes() -> CallOutcomes:
     """Return an empty table of call outcomes."""
-    return Agreed(np.zeros(ROOM, np.uint64), np.zeros(ROOM, np.uint64), np.zeros(1, np.int64))
+    return CallOutcomes(
+        np.zeros(MAX_STORED_CALLS, np.uint64), np.zeros(MAX_STORED_CALLS, np.uint64), np.zeros(1, np.int64)
+    )
 
 
 @kernel
-def name_answer(first, call, locals, steps, names, images):
+def hash_result(first, call, locals, steps, hashed, images):
     """Hash a call's result: the local states that its alternatives lead to, each with the call, and their flags.
     `images` is scratch space with one entry for each permutation."""
     if first < 0:
@@ -41,30 +43,30 @@ def name_answer(first, call, locals, steps, names, images):
     while step >= 0:
         past = locals.past[steps.next[step]]
         for renaming in range(len(call)):
-            images[renaming] = join(call[renaming], names.past[past, renaming])
-        name, _ = name_orbit(images)
-        total += join(join(name, steps.flags[step]), steps.length[step])
+            images[renaming] = hash_pair(call[renaming], hashed.past[past, renaming])
+        digest, _ = hash_orbit(images)
+        total += hash_pair(hash_pair(digest, steps.flags[step]), steps.length[step])
         step = np.int64(steps.alternative[step])
     return total
 
 
 @kernel
-def agrees(agreed, call, answer):
+def agrees_with_orbit(agreed, call, answer):
     """Return whether permutations of this call had the same result. Store an orbit's first result if it fits."""
-    name, _ = name_orbit(call)
-    place = place_of_name(agreed.calls, name)
+    digest, _ = hash_orbit(call)
+    place = probe_fingerprint(agreed.calls, digest)
     if agreed.calls[place] != np.uint64(0):
         return agreed.answers[place] == answer
-    if agreed.size[0] < len(agreed.calls) * FULL:
-        agreed.calls[place] = name
+    if agreed.size[0] < len(agreed.calls) * MAX_LOAD:
+        agreed.calls[place] = digest
         agreed.answers[place] = answer
         agreed.size[0] += 1
     return True
 
 
 @kernel
-def first_disagreement(
-    pairs, pair_count, wanted, local_count, pasts, locals, packets, steps, known_steps, send_steps, choices, names,
+def find_asymmetry(
+    pairs, pair_count, wanted, local_count, pasts, locals, packets, steps, known_steps, send_steps, choices, hashed,
     renamings, agreed, call, images,
 ):  # fmt: skip
     """Return 1 + the index of the first receipt or send whose permutation had another result; 0 if all agree.
@@ -74,9 +76,9 @@ def first_disagreement(
     for index in range(pair_count):
         local, packet = pairs[index, 0], pairs[index, 1]
         for renaming in range(len(call)):
-            call[renaming] = join(names.past[locals.past[local], renaming], names.packet[packet, renaming])
-        first = known_steps.values[place_of(known_steps.keys, pair_key(local, packet))]
-        if not agrees(agreed, call, name_answer(first, call, locals, steps, names, images)):
+            call[renaming] = hash_pair(hashed.past[locals.past[local], renaming], hashed.packet[packet, renaming])
+        first = known_steps.values[find_slot(known_steps.keys, pair_key(local, packet))]
+        if not agrees_with_orbit(agreed, call, hash_result(first, call, locals, steps, hashed, images)):
             return index + 1
     for index in range(local_count):
         local = wanted[index]
@@ -86,8 +88,8 @@ def first_disagreement(
             if dests < 0:
                 continue
             for renaming in range(len(call)):
-                call[renaming] = join(scramble(renamings.dests[dests, renaming]), names.past[past, renaming])
+                call[renaming] = hash_pair(scramble(renamings.dests[dests, renaming]), hashed.past[past, renaming])
             first = send_steps.items[locals.sends[local] + choice]
-            if not agrees(agreed, call, name_answer(first, call, locals, steps, names, images)):
+            if not agrees_with_orbit(agreed, call, hash_result(first, call, locals, steps, hashed, images)):
                 return index + 1
     return 0

@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-FEW = 256
+MIN_PARALLEL_STATES = 256
 """With fewer states than this, a second thread costs more than it saves."""
 
 
-class TwoThreads:
+class ThreadPair:
     """This thread and one more, which starts when it is first needed and lives until `close`."""
 
     def __init__(self, is_second_processor_busy: Callable[[], bool]) -> None:
         self._is_busy = is_second_processor_busy
         self._pool: ThreadPoolExecutor | None = None
 
-    def on_both(self, task: Callable[[int], None], rows: int) -> None:
+    def run_both(self, task: Callable[[int], None], states: int) -> None:
         """Call `task(0)` and `task(1)`, in parallel if `states` is large enough and a second processor is free."""
-        if rows < FEW or self._is_busy():
+        if states < MIN_PARALLEL_STATES or self._is_busy():
             task(0)
             task(1)
             return

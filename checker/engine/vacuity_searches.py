@@ -12,103 +12,107 @@ import numpy as np
 
 from ..bounds import Bounds
 from ..calls import ModelCalls
-from ..result import Sending
+from ..result import SendingReport
 from ..scenario import Scenario
 from ..stop_reason import OUT_OF_MEMORY
 from .arrays import Array
-from .breadth_first import BreadthFirst
+from .breadth_first import BreadthFirstSearch
 from .decoding import Decoder
-from .depth_first import DepthFirst
-from .explore import lasso_result, witness_of
-from .limits import BrokenOff, Watch
+from .depth_first import DepthFirstSearch
+from .explore import build_counterexample, build_lasso_result
+from .limits import Aborted, LimitMonitor
 from .livelocks import find_livelock
-from .property_bits import UserJudge
-from .search import Hit
+from .property_bits import PropertyMonitor
+from .search import ViolationSite
 from .space import StateSpace
 
 
-class _BelowTheBound(BreadthFirst):
+class _SendProgressSearch(BreadthFirstSearch):
     """Expands only the states in which the bound allows another send: no others can refuse one."""
 
-    allowed = 0
-    reached = 0
+    allowed_sends = 0
+    reached_sends = 0
 
     @property
-    def decided(self) -> bool:
-        return self.reached == self.allowed and super().decided
+    def is_decided(self) -> bool:
+        return self.reached_sends == self.allowed_sends and super().is_decided
 
-    def _numbers(self) -> Array:
-        numbers = super()._numbers()
+    def _frontier(self) -> Array:
+        numbers = super()._frontier()
         rows = (half.row[begin : half.size[0]] for half, begin in zip(self.level, self.begin, strict=True))
         sent = np.concatenate([self.space.locals.sent[own[:, : self.space.processes]].sum(axis=1) for own in rows])
-        self.reached = max(self.reached, int(sent.max()))
-        below: Array = numbers[sent < self.allowed]
+        self.reached_sends = max(self.reached_sends, int(sent.max()))
+        below: Array = numbers[sent < self.allowed_sends]
         return below
 
 
-def search_sending(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, allowed: int, watch: Watch) -> Sending:
+def check_send_progress(
+    calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, allowed: int, watch: LimitMonitor
+) -> SendingReport:
     """Check SendProgress, and find the most sends of any run; the bound permits `allowed`.
 
     Anything that is undecided when `watch` stops the search is None in the result.
     """
     space = StateSpace(calls, bounds, scenario, judge_facts=False)
     decoder = Decoder(space)
-    judge = UserJudge(decoder, ("SendProgress",))
-    (bit,) = judge.across.items
-    search = _BelowTheBound(space, decoder, judge, watch, [bit])
-    search.allowed, witness = allowed, None
+    monitor = PropertyMonitor(decoder, ("SendProgress",))
+    (bit,) = monitor.global_monitor.items
+    search = _SendProgressSearch(space, decoder, monitor, watch, [bit])
+    search.allowed_sends, counterexample = allowed, None
     try:
         search.run()
-        if search.complete and bit not in search.hits and (lasso := search.lasso(find_livelock)):
-            witness = lasso_result(search, "SendProgress", *lasso).witness
-    except (BrokenOff, MemoryError):
+        if search.complete and bit not in search.violations and (lasso := search.search_lasso(find_livelock)):
+            counterexample = build_lasso_result(search, "SendProgress", *lasso).witness
+    except (Aborted, MemoryError):
         search.complete, watch.reason = False, watch.reason or OUT_OF_MEMORY
     watch.finished = True
-    if bit in search.hits:
-        witness = witness_of(search, bit, "SendProgress")
-    reached = search.reached if search.complete or search.reached == allowed else None
-    if witness is None:
-        return Sending(allowed, reached, False if search.complete else None, stopped=watch.reason)
-    return Sending(allowed, reached, True, witness.explanation, watch.reason)
+    if bit in search.violations:
+        counterexample = build_counterexample(search, bit, "SendProgress")
+    reached = search.reached_sends if search.complete or search.reached_sends == allowed else None
+    if counterexample is None:
+        return SendingReport(allowed, reached, False if search.complete else None, stopped=watch.reason)
+    return SendingReport(allowed, reached, True, counterexample.explanation, watch.reason)
 
 
-class _UntilFinished(DepthFirst):
+class _ScenarioCompletionSearch(DepthFirstSearch):
     """Stops at the first state with the `wanted_deliveries` of a whole scenario."""
 
     wanted_deliveries = 0
     is_finished = False
 
     @property
-    def decided(self) -> bool:
+    def is_decided(self) -> bool:
         return self.is_finished
 
-    def judge_across(self, rows: Array, hit_at: Callable[[int], Hit]) -> None:
+    def check_global(self, rows: Array, site_at: Callable[[int], ViolationSite]) -> None:
         own = self.space.pasts.own[self.space.locals.past[rows[:, : self.space.processes]]]
         deliveries = np.unpackbits(own.view(np.uint8), axis=2).sum(axis=(1, 2))
         self.is_finished |= bool(np.any(deliveries >= self.wanted_deliveries))
 
 
-def why_unfinished(calls: ModelCalls, bounds: Bounds, scenario: Scenario, watch: Watch) -> str | None:
+def explain_unfinished_scenario(
+    calls: ModelCalls, bounds: Bounds, scenario: Scenario, watch: LimitMonitor
+) -> str | None:
     """Return None if some run sends and delivers all messages of the scenario, and else the reason in words."""
     faultless = replace(bounds, duplicates=0, losses=0, crashes=0, restarts=0)
     for tried in dict.fromkeys((faultless, bounds)):
         space = StateSpace(calls, tried, scenario, judge_facts=False)
         decoder = Decoder(space)
-        search = _UntilFinished(space, decoder, UserJudge(decoder, ()), watch, [])
+        search = _ScenarioCompletionSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [])
         search.wanted_deliveries = sum(len(message.dests) for message in scenario.messages)
         try:
             search.run()
-        except (BrokenOff, MemoryError):
+        except (Aborted, MemoryError):
             watch.reason = watch.reason or OUT_OF_MEMORY
         if search.is_finished:
             return None
         if not search.complete:
             return f"no run that finishes the scenario was found: {watch.reason}"
     reached = search.rows.row[: search.states, : space.processes]
-    return f"no run finishes the scenario: {_missing_event(space, reached, scenario)}"
+    return f"no run finishes the scenario: {_describe_missing_event(space, reached, scenario)}"
 
 
-def _missing_event(space: StateSpace, reached: Array, scenario: Scenario) -> str:
+def _describe_missing_event(space: StateSpace, reached: Array, scenario: Scenario) -> str:
     """Describe the first send, or else delivery, that is in no `reached` state (shape: states, processes)."""
     sent = space.locals.sent[reached].max(axis=0)
     delivered = np.bitwise_or.reduce(space.pasts.own[space.locals.past[reached]], axis=0)

@@ -12,21 +12,21 @@ import numpy as np
 
 from .arrays import mix
 from .compiled import flat, kernel, prefetch
-from .rows import hash_row
-from .successors import expand_row
+from .rows import hash_state
+from .successors import expand_state
 
-GROUP = 64
+PREFETCH_GROUP = 64
 """The number of successors whose hash slots are prefetched together before the first is inserted."""
 
 
 @kernel
-def enter_row(rows, row, hash, parent, action):
+def insert_state(rows, row, hash, parent, action):
     """Add a state vector unless it is stored already; return whether it is new. `rows` must have capacity."""
     mask = np.uint64(len(rows.table) - 1)
     tag = hash & np.uint64(0xFFFFFFFF00000000)
-    place = hash & mask
-    while rows.table[place] != np.uint64(0):
-        entry = rows.table[place]
+    slot = hash & mask
+    while rows.table[slot] != np.uint64(0):
+        entry = rows.table[slot]
         if entry & np.uint64(0xFFFFFFFF00000000) == tag:
             old = rows.row[np.int64(entry & np.uint64(0xFFFFFFFF)) - 1]
             same = True
@@ -36,9 +36,9 @@ def enter_row(rows, row, hash, parent, action):
                     break
             if same:
                 return False
-        place = (place + np.uint64(1)) & mask
+        slot = (slot + np.uint64(1)) & mask
     new = rows.size[0]
-    rows.table[place] = tag | np.uint64(new + 1)
+    rows.table[slot] = tag | np.uint64(new + 1)
     for index in range(len(row)):
         rows.row[new, index] = row[index]
     rows.parent[new] = parent
@@ -48,13 +48,13 @@ def enter_row(rows, row, hash, parent, action):
 
 
 @kernel
-def find_row(rows, row, hash):
+def find_state(rows, row, hash):
     """Return the number of a state vector in the store; -1 if it is absent."""
     mask = np.uint64(len(rows.table) - 1)
     tag = hash & np.uint64(0xFFFFFFFF00000000)
-    place = hash & mask
-    while rows.table[place] != np.uint64(0):
-        entry = rows.table[place]
+    slot = hash & mask
+    while rows.table[slot] != np.uint64(0):
+        entry = rows.table[slot]
         if entry & np.uint64(0xFFFFFFFF00000000) == tag:
             number = np.int64(entry & np.uint64(0xFFFFFFFF)) - 1
             same = True
@@ -62,37 +62,37 @@ def find_row(rows, row, hash):
                 same = same and rows.row[number, index] == row[index]
             if same:
                 return number
-        place = (place + np.uint64(1)) & mask
+        slot = (slot + np.uint64(1)) & mask
     return -1
 
 
 @kernel
-def refill_rows(table, rows, head):
+def rehash_states(table, rows, head):
     """Insert all stored states into an empty hash index."""
     mask = np.uint64(len(table) - 1)
     for number in range(rows.size[0]):
-        hash = mix(np.uint64(0), hash_row(rows.row[number], head))
-        place = hash & mask
-        while table[place] != np.uint64(0):
-            place = (place + np.uint64(1)) & mask
-        table[place] = (hash & np.uint64(0xFFFFFFFF00000000)) | np.uint64(number + 1)
+        hash = mix(np.uint64(0), hash_state(rows.row[number], head))
+        slot = hash & mask
+        while table[slot] != np.uint64(0):
+            slot = (slot + np.uint64(1)) & mask
+        table[slot] = (hash & np.uint64(0xFFFFFFFF00000000)) | np.uint64(number + 1)
 
 
 @kernel
 def half_of(row, head):
     """Return the half of a level that stores this state: the top bit of its hash."""
-    return mix(np.uint64(0), hash_row(row, head)) >> np.uint64(63)
+    return mix(np.uint64(0), hash_state(row, head)) >> np.uint64(63)
 
 
 @kernel
-def enter_half(rows, half, successors):
+def insert_half(rows, half, successors):
     """Insert the successors whose hash has the top bit `half`; each of two threads fills one half of a level."""
     mask = np.uint64(len(rows.table) - 1)
     cells, width = flat(rows.row), rows.row.shape[1]
     size = successors.size[0]
-    for begin in range(0, size, GROUP):
-        end = min(begin + GROUP, size)
-        for index in range(end, min(end + GROUP, size)):
+    for begin in range(0, size, PREFETCH_GROUP):
+        end = min(begin + PREFETCH_GROUP, size)
+        for index in range(end, min(end + PREFETCH_GROUP, size)):
             hash = successors.hash[index]
             prefetch(rows.table, (hash & mask) * np.uint64(hash >> np.uint64(63) == np.uint64(half)))
         for index in range(begin, end):  # multiplying by a Boolean avoids branches that cannot be predicted
@@ -105,7 +105,7 @@ def enter_half(rows, half, successors):
         for index in range(begin, end):
             hash = successors.hash[index]
             if hash >> np.uint64(63) == np.uint64(half):
-                enter_row(rows, successors.row[index], hash, successors.parent[index], successors.action[index])
+                insert_state(rows, successors.row[index], hash, successors.parent[index], successors.action[index])
 
 
 @kernel
@@ -119,7 +119,7 @@ def expand_depth_first(
     while stack_size[0] > 0 and done[0] < budget:
         number = stack[stack_size[0] - 1]
         successors.size[0] = 0
-        if not expand_row(
+        if not expand_state(
             rows.row[number], number, pasts, sends, held, locals, packets, steps, known_steps, send_steps,
             local_packets, joints, joint_steps, system, script, missing, found, scratch, successors,
         ):  # fmt: skip
@@ -128,7 +128,7 @@ def expand_depth_first(
         stack_size[0] -= 1
         for index in range(successors.size[0]):
             new = rows.size[0]
-            if enter_row(rows, successors.row[index], successors.hash[index], number, successors.action[index]):
+            if insert_state(rows, successors.row[index], successors.hash[index], number, successors.action[index]):
                 depths[new] = depths[number] + 1
                 done[2] = max(done[2], depths[new])
                 stack[stack_size[0]] = new

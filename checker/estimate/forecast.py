@@ -12,38 +12,38 @@ from collections.abc import Callable
 from ..bounds import Bounds
 from ..portable import free_memory
 from ..progress import Progress
-from ..question import Question
-from .extrapolation import ERROR, Costs, Estimate, Size, error_for, size_for
-from .small_searches import size_of, small_search
-from .wording import NO_ESTIMATE, estimate_lines
+from ..question import Problem
+from .extrapolation import BASE_ERROR, CostModel, Estimate, SearchSize, error_factor, extrapolate_size
+from .small_searches import measure_progress, run_small_search
+from .wording import NO_ESTIMATE, format_estimate
 
-FIRST_AFTER = 5.0
+FIRST_DELAY = 5.0
 """Seconds of searching before the first estimate. A shorter search pays nothing."""
-HUGE_AFTER = 2.0
+HUGE_BOUND_DELAY = 2.0
 """The same for a bound that `is_huge`."""
-AGAIN = 3
+REPEAT_FACTOR = 3
 """The estimate is renewed whenever the running time has grown by this factor."""
-LONG = 15.0
+MIN_REPORTED_SECONDS = 15.0
 """Estimates of fewer seconds are not reported."""
-PAUSE = 1.5
+MAX_PAUSE = 1.5
 """The most seconds for the small searches of one estimate, unless `TIME_SHARE` of the time so far is more."""
-SHARE = 0.03
+TIME_SHARE = 0.03
 """A small search is made only if it should take at most this share of the estimated time."""
 
-COSTS = {"states": Costs(35, 4), "histories": Costs(10, 1)}
+COSTS = {"states": CostModel(35, 4), "histories": CostModel(10, 1)}
 """The cost model of each engine, fitted to searches of the models rst, ks and gk."""
-CHECKED_CALL = 4
+USER_CALL_FACTOR = 4
 """The slowdown of a call of a user's model, which is made twice and checked."""
-BUFFERS = 30 * 2**20
+BUFFER_BYTES = 30 * 2**20
 """The bytes of working arrays, which do not grow with the search."""
 CYCLES_TIME, CYCLES_BYTES = 1.7, 30
 """The time factor, and the bytes per transition, of a search for fair cycles. Fitted to the model cykas."""
 
 
-def seeks_cycles(question: Question) -> bool:
+def searches_cycles(problem: Problem) -> bool:
     """Return whether the explicit-state engine looks for fair cycles after it has found all states."""
-    may_return = not question.calls.model.direct or any(question.bounds.faults)
-    return may_return and "Delivery" in question.properties and question.search.keep == "rows"
+    may_return = not problem.calls.model.direct or any(problem.bounds.faults)
+    return may_return and "Delivery" in problem.properties and problem.search.keep == "rows"
 
 
 def is_huge(bounds: Bounds) -> bool:
@@ -58,76 +58,76 @@ class Forecast:
     Searches that follow a scenario, walk at random or stop at a number of states get no estimate.
     """
 
-    def __init__(self, question: Question, say: Callable[[str], None]) -> None:
+    def __init__(self, question: Problem, say: Callable[[str], None]) -> None:
         self.said: Estimate | None = None
         """The estimate that was last reported for the running search."""
-        self._question = question
+        self._problem = question
         self._say = say
         self._sends = min(question.bounds.sends, question.bounds.processes * question.bounds.per_process)
         self._last: Progress | None = None
         self._lines: list[str] = []
-        self._sizes: list[Size] = []
-        self._base_memory = self._room = 0
-        self._begun = self._due = 0.0
+        self._sizes: list[SearchSize] = []
+        self._base_memory = self._available_memory = 0
+        self._start_time = self._next_estimate_time = 0.0
 
     def __call__(self, progress: Progress) -> None:
         """Record the progress, and make an estimate if one is due."""
-        if not progress.engine or not progress.states or self._question.scenario is not None:
+        if not progress.engine or not progress.states or self._problem.scenario is not None:
             return
         if self._last is None or self._last.engine != progress.engine:
             self._base_memory = progress.memory_bytes
             self._sizes, self._lines, self.said = [], [], None
-            self._begin(progress)
+            self._restart_clock(progress)
         elif progress.transitions < self._last.transitions:  # the engine starts again, with more detailed pasts
-            self._begin(progress)
+            self._restart_clock(progress)
         self._last = progress
-        seconds = progress.seconds - self._begun
-        if seconds >= self._due:
+        seconds = progress.seconds - self._start_time
+        if seconds >= self._next_estimate_time:
             paused = time.monotonic()
-            self._tell(self._estimate(progress, seconds), progress)
-            self._begun += time.monotonic() - paused
-            self._due = seconds * AGAIN
+            self._report(self._estimate(progress, seconds), progress)
+            self._start_time += time.monotonic() - paused
+            self._next_estimate_time = seconds * REPEAT_FACTOR
 
-    def _begin(self, progress: Progress) -> None:
-        self._begun = progress.seconds
-        self._due = HUGE_AFTER if is_huge(self._question.bounds) else FIRST_AFTER
+    def _restart_clock(self, progress: Progress) -> None:
+        self._start_time = progress.seconds
+        self._next_estimate_time = HUGE_BOUND_DELAY if is_huge(self._problem.bounds) else FIRST_DELAY
 
     def _estimate(self, progress: Progress, seconds: float) -> Estimate | None:
         """Scale the `seconds` and the memory used so far to the extrapolated size; None without a small search."""
         costs, sizes = COSTS[progress.engine], self._sizes
-        if not self._question.calls.loaded.built_in:
-            costs = costs._replace(steps_per_call=costs.steps_per_call * CHECKED_CALL)
-        done = size_of(progress, self._question.calls)
+        if not self._problem.calls.loaded.built_in:
+            costs = costs._replace(steps_per_call=costs.steps_per_call * USER_CALL_FACTOR)
+        done = measure_progress(progress, self._problem.calls)
 
         def seconds_for(sends: int) -> float:
-            return seconds * costs.work(size_for(sizes, sends)) / costs.work(done)
+            return seconds * costs.time_cost(extrapolate_size(sizes, sends)) / costs.time_cost(done)
 
-        end = time.monotonic() + max(PAUSE, SHARE * seconds)
+        end = time.monotonic() + max(MAX_PAUSE, TIME_SHARE * seconds)
         while (sends := len(sizes) + 1) < self._sends and (left := end - time.monotonic()) > 0:
-            if sends > 2 and seconds_for(sends) > min(left, SHARE * seconds_for(self._sends)):
+            if sends > 2 and seconds_for(sends) > min(left, TIME_SHARE * seconds_for(self._sends)):
                 break
-            size = small_search(self._question, progress.engine, sends, left)
+            size = run_small_search(self._problem, progress.engine, sends, left)
             if size is None:
                 break
             sizes.append(size)
         if not sizes:
             return None
         grown = max(0, progress.memory_bytes - self._base_memory)
-        per_state = max(grown - BUFFERS, grown / 2) / costs.room(done)
-        whole = size_for(sizes, self._sends)
-        memory = progress.memory_bytes + per_state * max(0.0, costs.room(whole) - costs.room(done))
+        per_state = max(grown - BUFFER_BYTES, grown / 2) / costs.memory_cost(done)
+        whole = extrapolate_size(sizes, self._sends)
+        memory = progress.memory_bytes + per_state * max(0.0, costs.memory_cost(whole) - costs.memory_cost(done))
         total = max(seconds, seconds_for(self._sends))
-        if progress.engine == "states" and seeks_cycles(self._question):
+        if progress.engine == "states" and searches_cycles(self._problem):
             total, memory = total * CYCLES_TIME, memory + whole.steps * CYCLES_BYTES
-        return Estimate(total, memory, error_for(len(sizes), self._sends), len(sizes))
+        return Estimate(total, memory, error_factor(len(sizes), self._sends), len(sizes))
 
-    def _tell(self, estimate: Estimate | None, progress: Progress) -> None:
+    def _report(self, estimate: Estimate | None, progress: Progress) -> None:
         """Report the first estimate of a long search, and a later one if it differs much."""
         if estimate is None:
             lines = [NO_ESTIMATE]
-        elif _differs(estimate, self.said) if self.said else estimate.seconds >= LONG:
-            self._room = self._room or progress.memory_bytes + free_memory()
-            lines = estimate_lines(estimate, self._question, progress.engine, self._room)
+        elif _differs_much(estimate, self.said) if self.said else estimate.seconds >= MIN_REPORTED_SECONDS:
+            self._available_memory = self._available_memory or progress.memory_bytes + free_memory()
+            lines = format_estimate(estimate, self._problem, progress.engine, self._available_memory)
             self.said = estimate
         else:
             return
@@ -137,6 +137,6 @@ class Forecast:
         self._lines = lines
 
 
-def _differs(new: Estimate, old: Estimate) -> bool:
+def _differs_much(new: Estimate, old: Estimate) -> bool:
     ratios = new.seconds / old.seconds, new.memory_bytes / max(1, old.memory_bytes)
-    return not all(1 / ERROR < ratio < ERROR for ratio in ratios)
+    return not all(1 / BASE_ERROR < ratio < BASE_ERROR for ratio in ratios)

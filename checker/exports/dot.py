@@ -4,28 +4,28 @@ from __future__ import annotations
 
 from ..diagram.style import role_of
 from ..trace.data import Trace, TraceStep
-from ..trace.journeys import journeys
+from ..trace.journeys import packet_lifetimes
 from ..trace.values import printable
 
 _COLOURS = {"plain": "#556371", "offender": "#c2410c", "earlier": "#0369a1", "signal": "#6d4fa3"}
 
 
-def dot(trace: Trace) -> str:
+def to_dot(trace: Trace) -> str:
     """Return the trace as the contents of a DOT file."""
     lines = [
         "digraph run {",
         "  rankdir=LR;",
         '  node [shape=box, fontname="Helvetica", fontsize=10];',
-        f"  label={quoted(trace.title or trace.model)};",
+        f"  label={quote(trace.title or trace.model)};",
     ]
     for p in range(1, trace.bounds.processes + 1):
-        lines += _process(trace, p)
-    for journey in journeys(trace):
+        lines += _process_row(trace, p)
+    for journey in packet_lifetimes(trace):
         packet = journey.packet
         role = role_of(trace, packet.message, packet.to)
         style = [
             f'color="{_COLOURS[role.id]}"',
-            f"label={quoted(trace.names.message(packet.message))}",
+            f"label={quote(trace.names.message(packet.message))}",
             "constraint=true",
         ]
         start = f"s{journey.sent + 1}p{packet.sender}"
@@ -41,28 +41,28 @@ def dot(trace: Trace) -> str:
     return "\n".join([*lines, "}", ""])
 
 
-def quoted(text: str) -> str:
+def quote(text: str) -> str:
     """Return the text as a quoted DOT string."""
     return '"' + printable(text).replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
-def _process(trace: Trace, process: int) -> list[str]:
+def _process_row(trace: Trace, process: int) -> list[str]:
     """Return the DOT lines for one process's row of events."""
     nodes = [f"start{process}"]
     lines = [
         f"  subgraph cluster_{process} {{",
-        f"    label={quoted(trace.names.process(process))};",
+        f"    label={quote(trace.names.process(process))};",
         f"    start{process} [shape=point];",
     ]
     for i, step in enumerate(trace.steps, 1):
         if process in step.processes and step.kind not in ("duplicate", "lose"):
             nodes.append(f"s{i}p{process}")
-            lines.append(f"    s{i}p{process} [label={quoted(_label(trace, i, step, process))}];")
+            lines.append(f"    s{i}p{process} [label={quote(_event_label(trace, i, step, process))}];")
     lines.append("  }")
     lines.append(f"  {' -> '.join(nodes)} [color=gray, weight=10];" if len(nodes) > 1 else "")
     return [line for line in lines if line]
 
 
-def _label(trace: Trace, number: int, step: TraceStep, process: int) -> str:
+def _event_label(trace: Trace, number: int, step: TraceStep, process: int) -> str:
     delivered = [trace.names.message(message) for message, at in step.delivered if at == process]
     return f"{number}: {trace.label(step)}" + (f", delivers {', '.join(delivered)}" if delivered else "")

@@ -8,12 +8,12 @@ from pathlib import Path
 
 from ..errors import EnvironmentProblem
 from ..files import read_text
-from ..tlc.mapping import Image
-from ..tlc.output import START, TlcOutput
-from ..tlc.values import NotAValue, parse_state
-from ..trace.data import MOST_STEPS
+from ..tlc.mapping import TlaState
+from ..tlc.output import MESSAGE_START, TlcOutput
+from ..tlc.values import TlaParseError, parse_state
+from ..trace.data import MAX_STEPS
 
-LARGEST_FILE = 64 * 2**20
+MAX_FILE_BYTES = 64 * 2**20
 _STATE = re.compile(r"^State (\d+):[^\n]*\n((?:[^\n]+\n?)*)", re.MULTILINE)
 _STUTTERING = re.compile(r"^State \d+: Stuttering", re.MULTILINE)
 _BACK = re.compile(r"^Back to state (\d+)", re.MULTILINE)
@@ -25,23 +25,23 @@ class TlcTrace:
     """A TLC counterexample: its states, TLC's name for the violated formula (None if not given), and the zero-based
     index of the state that a lasso returns to."""
 
-    images: list[Image]
+    states: list[TlaState]
     violated: str | None
     loop: int | None
 
 
 def read_tlc(path: Path) -> TlcTrace:
     """Return the counterexample in a file of TLC's output. Raises EnvironmentProblem."""
-    text = read_text(path, "TLC output", LARGEST_FILE)
-    found = _of_tool(text) if START.search(text) else _of_text(text, path)
-    if not found.images:
+    text = read_text(path, "TLC output", MAX_FILE_BYTES)
+    found = _parse_tool_output(text) if MESSAGE_START.search(text) else _parse_plain_output(text, path)
+    if not found.states:
         raise EnvironmentProblem(f"{path}: no trace, no ITF and no output of TLC with a counterexample in it")
-    if len(found.images) > MOST_STEPS + 1:
-        raise EnvironmentProblem(f"{path}: {len(found.images)} states are too many for a trace")
+    if len(found.states) > MAX_STEPS + 1:
+        raise EnvironmentProblem(f"{path}: {len(found.states)} states are too many for a trace")
     return found
 
 
-def _of_tool(text: str) -> TlcTrace:
+def _parse_tool_output(text: str) -> TlcTrace:
     output = TlcOutput()
     for line in text.splitlines(keepends=True):
         output.feed(line)
@@ -49,8 +49,8 @@ def _of_tool(text: str) -> TlcTrace:
     return TlcTrace(output.trace, output.violated or None, loop)
 
 
-def _of_text(text: str, path: Path) -> TlcTrace:
-    images: list[Image] = []
+def _parse_plain_output(text: str, path: Path) -> TlcTrace:
+    images: list[TlaState] = []
     try:
         for number, state in _STATE.findall(text):
             if not state.strip():
@@ -58,7 +58,7 @@ def _of_text(text: str, path: Path) -> TlcTrace:
             if int(number) == 1:
                 images = []
             images.append(parse_state(state))
-    except NotAValue as error:
+    except TlaParseError as error:
         raise EnvironmentProblem(f"{path}: a state of TLC cannot be read: {error}") from None
     violated = _VIOLATED.search(text)
     back = _BACK.search(text)

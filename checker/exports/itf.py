@@ -13,18 +13,18 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from ..event_text import name, name_or_signal
+from ..event_text import format_message_id, format_message_or_signal
 from ..result import FaultEvent, ReceiveEvent
 from ..trace.data import Delivery, Trace, TracePacket, TraceStep
-from ..trace.document import as_json
+from ..trace.document import trace_to_json
 from ..trace.values import Value
-from .itf_types import typed
+from .itf_types import infer_type
 from .states import GlobalState, global_states
 
 VARIABLES = ("action", "event", "transmits", "delivers", "states", "waiting", "held")
-SO_FAR = ("transit", "delivered")
+CUMULATIVE = ("transit", "delivered")
 """The variables that accumulate over steps, and so appear only in short runs."""
-LONGEST_WHOLE = 300
+MAX_STEPS_CUMULATIVE = 300
 PARAMETERS = ("tool", "source", "model", "title", "readings", "settings", "bounds", "scenario", "violation")
 """The fields of a trace file that are copied unchanged into `#meta.precede`."""
 EXAMPLES = {variable: [{"#set": [{"#tup": ["1.1", 1]}]}] for variable in ("delivers", "held", "delivered")}
@@ -32,14 +32,14 @@ EXAMPLES["waiting"] = [{"#set": [{"#tup": ["1.1", 1, 1]}]}]
 """Values that give these variables their types in runs where they stay empty."""
 
 
-def itf(trace: Trace) -> str:
+def to_itf(trace: Trace) -> str:
     """Return the trace as the contents of an ITF file."""
-    document = as_json(trace)
-    is_whole = len(trace.steps) <= LONGEST_WHOLE
-    rows = [_state(state, is_whole) for state in global_states(trace)]
+    document = trace_to_json(trace)
+    is_whole = len(trace.steps) <= MAX_STEPS_CUMULATIVE
+    rows = [_state_record(state, is_whole) for state in global_states(trace)]
     types = {}
-    for variable in (*VARIABLES, *(SO_FAR if is_whole else ())):
-        types[variable], values = typed([row[variable] for row in rows] + EXAMPLES.get(variable, []))
+    for variable in (*VARIABLES, *(CUMULATIVE if is_whole else ())):
+        types[variable], values = infer_type([row[variable] for row in rows] + EXAMPLES.get(variable, []))
         for row, found in zip(rows, values, strict=False):
             row[variable] = found
     meta = dict(
@@ -56,12 +56,12 @@ def itf(trace: Trace) -> str:
     return f'{json.dumps(head, indent=1)[:-2]},\n "states": [\n  {states}\n ]\n}}\n'
 
 
-def value(encoded: Value) -> Any:
+def to_itf_value(encoded: Value) -> Any:
     """Convert an encoded model value to ITF notation, before `infer_type` adapts it to a type."""
     if isinstance(encoded, list):
-        return {"#tup": [value(part) for part in encoded]}
+        return {"#tup": [to_itf_value(part) for part in encoded]}
     if isinstance(encoded, dict):
-        return _compound(encoded)
+        return _dict_to_itf(encoded)
     if encoded is None:
         return "none"
     if isinstance(encoded, float):
@@ -69,51 +69,51 @@ def value(encoded: Value) -> Any:
     return encoded
 
 
-def _compound(encoded: dict[str, Value]) -> Any:
+def _dict_to_itf(encoded: dict[str, Value]) -> Any:
     if len(encoded) == 1:
         kind, content = next(iter(encoded.items()))
         if kind == "set" and isinstance(content, list):
-            return {"#set": [value(part) for part in content]}
+            return {"#set": [to_itf_value(part) for part in content]}
         if kind == "map" and isinstance(content, list):
-            return {"#map": [[value(key), value(item)] for key, item in content]}
+            return {"#map": [[to_itf_value(key), to_itf_value(item)] for key, item in content]}
         if kind == "int" and isinstance(content, str):
             return {"#bigint": str(int(content, 16))}
         if kind == "text" and isinstance(content, str):
             return content
-    return {field: value(part) for field, part in encoded.items()}
+    return {field: to_itf_value(part) for field, part in encoded.items()}
 
 
-def _state(state: GlobalState, is_whole: bool) -> dict[str, Any]:
+def _state_record(state: GlobalState, is_whole: bool) -> dict[str, Any]:
     so_far = {}
     if is_whole:
-        so_far["transit"] = {"#set": [_packet(packet) for packet in state.in_transit]}
-        so_far["delivered"] = _copies(state.delivered)
+        so_far["transit"] = {"#set": [_packet_record(packet) for packet in state.in_transit]}
+        so_far["delivered"] = _copy_set(state.delivered)
     return {
         "#meta": {"index": state.number},
         "action": "initial state" if state.step is None else state.step.label,
-        "event": _event(state.step),
-        "transmits": {"#set": [_packet(packet) for packet in (state.step.packets if state.step else ())]},
-        "delivers": _copies(state.step.delivered if state.step else ()),
-        "states": {"#map": [[p, value(own)] for p, own in enumerate(state.states, 1)]},
-        "waiting": {"#set": [{"#tup": [name_or_signal(w.message), w.at, w.packet]} for w in state.waiting]},
-        "held": _copies(state.held),
+        "event": _event_record(state.step),
+        "transmits": {"#set": [_packet_record(packet) for packet in (state.step.packets if state.step else ())]},
+        "delivers": _copy_set(state.step.delivered if state.step else ()),
+        "states": {"#map": [[p, to_itf_value(own)] for p, own in enumerate(state.states, 1)]},
+        "waiting": {"#set": [{"#tup": [format_message_or_signal(w.message), w.at, w.packet]} for w in state.waiting]},
+        "held": _copy_set(state.held),
         **so_far,
     }
 
 
-def _event(step: TraceStep | None) -> dict[str, Any]:
+def _event_record(step: TraceStep | None) -> dict[str, Any]:
     """Return a step as an ITF record, with 0 for an absent number."""
     if step is None:
-        return _record("initial")
+        return _event_fields("initial")
     event = step.event
     sender, place = (event.sender, event.place) if isinstance(event, ReceiveEvent | FaultEvent) else (None, 0)
-    return _record(
-        step.kind, step.process or 0, "none" if step.id is None else name(step.id),
+    return _event_fields(
+        step.kind, step.process or 0, "none" if step.id is None else format_message_id(step.id),
         sorted(step.message.dests) if step.message else [], sender or 0, place, step.alternative, step.called,
     )  # fmt: skip
 
 
-def _record(
+def _event_fields(
     kind: str, process: int = 0, message: str = "none", dests: list[int] | None = None, sender: int = 0, place: int = 0,
     alternative: int = 0, called: str = "",
 ) -> dict[str, Any]:  # fmt: skip
@@ -129,15 +129,15 @@ def _record(
     }
 
 
-def _packet(packet: TracePacket) -> dict[str, Any]:
+def _packet_record(packet: TracePacket) -> dict[str, Any]:
     return {
         "number": packet.number,
         "sender": packet.sender,
         "to": packet.to,
-        "message": name_or_signal(packet.message),
-        "control": value(packet.control),
+        "message": format_message_or_signal(packet.message),
+        "control": to_itf_value(packet.control),
     }
 
 
-def _copies(copies: tuple[Delivery, ...]) -> dict[str, Any]:
-    return {"#set": [{"#tup": [name(message), at]} for message, at in copies]}
+def _copy_set(copies: tuple[Delivery, ...]) -> dict[str, Any]:
+    return {"#set": [{"#tup": [format_message_id(message), at]} for message, at in copies]}

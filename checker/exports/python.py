@@ -8,13 +8,13 @@ from precede.models.wrapped import WRAPPERS
 from ..bounds import Bounds
 from ..claims import CLAIMS
 from ..errors import UsageError
-from ..properties import ACROSS
+from ..properties import GLOBAL_PROPERTIES
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
-from ..run.violations import AT_DELIVERIES
+from ..run.violations import DELIVERY_STEP_PROPERTIES
 from ..trace.data import Trace
 from ..trace.values import printable
 
-_HEAD = '''"""{title}
+_TEMPLATE = '''"""{title}
 
 {steps}{violation}
 """
@@ -47,7 +47,7 @@ for number, event in enumerate(schedule, 1):
 '''
 
 
-def python(trace: Trace, model: str | None = None) -> str:
+def to_python(trace: Trace, model: str | None = None) -> str:
     """Return the script. Raises UsageError for a program's trace, or a user's model not named in `model`."""
     if trace.program:
         raise UsageError("the trace is of a program: `precede trace replay FILE --program COMMAND` takes its run again")
@@ -57,50 +57,54 @@ def python(trace: Trace, model: str | None = None) -> str:
             f"the trace is of {printable(trace.model)[:200]!r}, which is none of precede's own models; a program runs "
             "what it names: give --model path/to/file.py:Class"
         )
-    text = _HEAD.format(
-        title=_plain(trace.title or trace.model),
-        steps=f"{len(trace.steps)} steps, found by {_plain(trace.source)}",
-        violation=f". {_plain(trace.violation.property)}: {_plain(trace.violation.explanation)}"
+    text = _TEMPLATE.format(
+        title=_docstring_safe(trace.title or trace.model),
+        steps=f"{len(trace.steps)} steps, found by {_docstring_safe(trace.source)}",
+        violation=f". {_docstring_safe(trace.violation.property)}: {_docstring_safe(trace.violation.explanation)}"
         if trace.violation
         else "",
         events=", ".join(sorted({type(event).__name__ for event in trace.schedule} or {"SendEvent"})),
-        more=_scenario_import(trace),
-        bounds=_bounds(trace.bounds),
+        more=_scenario_source(trace),
+        bounds=_bounds_source(trace.bounds),
         model=model or trace.model,
         readings=[f"{id}{letter}" for id, letter in trace.readings.items()],
-        settings=[f"{name}={_setting(value)}" for name, value in trace.settings.items() if value != []],
+        settings=[f"{name}={_format_setting(value)}" for name, value in trace.settings.items() if value != []],
         scenario=", scenario" if trace.scenario else "",
-        schedule="\n".join(f"    {_event(event)}," for event in trace.schedule),
-        stuck=_stuck_on_the_way(trace),
-        judged=list(dict.fromkeys([*AT_DELIVERIES, *_judged(trace)])),
+        schedule="\n".join(f"    {_event_source(event)}," for event in trace.schedule),
+        stuck=_deadlock_assertion(trace),
+        judged=list(dict.fromkeys([*DELIVERY_STEP_PROPERTIES, *_monitored_properties(trace)])),
     )
-    return text + _judgement(trace)
+    return text + _final_assertions(trace)
 
 
-def _judged(trace: Trace) -> list[str]:
+def _monitored_properties(trace: Trace) -> list[str]:
     """Return the violated property if the script monitors it after each step. This excludes infinite runs, and a user's
     property, since a trace must not cause a file to be executed."""
     property = trace.violation.property if trace.violation else None
     if trace.loop is not None:
         return []
-    return [property] if property in {*AT_DELIVERIES, "NoNeedlessDelay", "Minimality", *ACROSS, *CLAIMS} else []
+    return (
+        [property]
+        if property in {*DELIVERY_STEP_PROPERTIES, "NoNeedlessDelay", "Minimality", *GLOBAL_PROPERTIES, *CLAIMS}
+        else []
+    )
 
 
-def _stuck_on_the_way(trace: Trace) -> str:
+def _deadlock_assertion(trace: Trace) -> str:
     """Return the loop's assertion for a deadlock that occurs before the end of the run, if any."""
     if trace.violation is None or trace.violation.property != "Delivery" or trace.violation.step is None:
         return ""
     return f"    assert number != {trace.violation.step} or (run.undelivered() and not run.moves())\n"
 
 
-def _judgement(trace: Trace) -> str:
+def _final_assertions(trace: Trace) -> str:
     """Return the script's last lines, which assert that the violation occurred."""
     if trace.violation is not None and trace.violation.property == "Delivery" and trace.loop is None:
         return "assert run.undelivered() and not run.moves()\n" if trace.violation.step is None else ""
-    return "".join(f"assert {property!r} in wrong\n" for property in _judged(trace))
+    return "".join(f"assert {property!r} in wrong\n" for property in _monitored_properties(trace))
 
 
-def _scenario_import(trace: Trace) -> str:
+def _scenario_source(trace: Trace) -> str:
     if trace.scenario is None:
         return ""
     name, text = trace.scenario
@@ -108,21 +112,21 @@ def _scenario_import(trace: Trace) -> str:
     return f"from precede.checker.scenario import parse_scenario\n\nscenario = {parsed}"
 
 
-def _bounds(bounds: Bounds) -> str:
+def _bounds_source(bounds: Bounds) -> str:
     usual = Bounds()
     fields = {
         name: value
         for name, value in vars(bounds).items()
         if value != getattr(usual, name) or name in ("processes", "sends")
     }
-    return f"Bounds({', '.join(f'{name}={_source(value)}' for name, value in fields.items())})"
+    return f"Bounds({', '.join(f'{name}={_value_source(value)}' for name, value in fields.items())})"
 
 
-def _event(event: Event) -> str:
+def _event_source(event: Event) -> str:
     """Return the Python expression that constructs the event."""
     if isinstance(event, SendEvent):
         more = f", {event.alternative}" if event.alternative else ""
-        return f"SendEvent({event.process}, {_source(event.dests)}{more})"
+        return f"SendEvent({event.process}, {_value_source(event.dests)}{more})"
     if isinstance(event, ReceiveEvent):
         return f"ReceiveEvent({', '.join(_arguments(event, 2))})"
     if isinstance(event, FaultEvent):
@@ -140,22 +144,22 @@ def _arguments(event: ReceiveEvent | FaultEvent, needed: int) -> list[str]:
     return [repr(value) for value in values]
 
 
-def _source(value: object) -> str:
+def _value_source(value: object) -> str:
     """Return a value as a Python expression, with sets sorted."""
     if isinstance(value, frozenset):
         return f"frozenset({{{', '.join(map(repr, sorted(value)))}}})" if value else "frozenset()"
     if isinstance(value, tuple):
-        return f"({''.join(f'{_source(part)}, ' for part in value)})"
+        return f"({''.join(f'{_value_source(part)}, ' for part in value)})"
     return repr(value)
 
 
-def _setting(value: object) -> str:
+def _format_setting(value: object) -> str:
     """Format a parameter as the `--set` option expects it."""
     if isinstance(value, list):
         return ";".join(",".join(map(str, part["set"])) for part in value)
     return str(value)
 
 
-def _plain(text: str) -> str:
+def _docstring_safe(text: str) -> str:
     """Return the text shortened and made safe for a docstring."""
     return printable(text).replace("\\", "/").replace('"', "'")[:500]

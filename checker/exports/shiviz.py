@@ -17,21 +17,21 @@ EXPRESSION = r"(?<event>.*)\n(?<host>\S*) (?<clock>{.*})"
 Clock = dict[str, int]
 
 
-def shiviz(trace: Trace) -> str:
+def to_shiviz(trace: Trace) -> str:
     """Return the trace as a ShiViz log, with one event per step and participating process."""
     clocks: dict[int, Clock] = {p: {} for p in range(1, trace.bounds.processes + 1)}
     hosts = {p: "_".join(name.split()) for p, name in enumerate(trace.names.processes, 1)}
     if len(set(hosts.values()) - {""}) < len(clocks):
-        hosts = {p: host(p) for p in clocks}
+        hosts = {p: host_name(p) for p in clocks}
     on_packets: dict[int, Clock] = {}
     lines = [EXPRESSION, ""]
     for step in trace.steps:
         before = {p: dict(clock) for p, clock in clocks.items()}
-        for process in _acting(step):
+        for process in _participants(step):
             clock = clocks[process]
             clock[hosts[process]] = clock.get(hosts[process], 0) + 1
-            for other in _merged(step, process, before, clocks, on_packets):
-                _take_over(clock, other)
+            for other in _clocks_to_merge(step, process, before, clocks, on_packets):
+                _merge_clock(clock, other)
             for packet in step.packets:
                 if packet.sender == process:
                     on_packets[packet.number] = dict(clock)
@@ -41,19 +41,19 @@ def shiviz(trace: Trace) -> str:
     return "\n".join(lines) + "\n"
 
 
-def host(process: int) -> str:
+def host_name(process: int) -> str:
     """Return the default ShiViz host name of a process."""
     return f"process{process}"
 
 
-def _acting(step: TraceStep) -> list[int]:
+def _participants(step: TraceStep) -> list[int]:
     """Return the processes in a step, the acting one first. A loss or duplication has none."""
     if step.kind in ("duplicate", "lose"):
         return []
     return sorted((state.process for state in step.states), key=lambda p: (p != step.process, p))
 
 
-def _merged(
+def _clocks_to_merge(
     step: TraceStep, process: int, before: dict[int, Clock], clocks: dict[int, Clock], on_packets: dict[int, Clock]
 ) -> list[Clock]:
     """Return the clocks that a process merges into its own in this step."""
@@ -64,6 +64,6 @@ def _merged(
     return [on_packets[step.taken]] if step.taken in on_packets else []
 
 
-def _take_over(clock: Clock, other: Clock) -> None:
+def _merge_clock(clock: Clock, other: Clock) -> None:
     for name, count in other.items():
         clock[name] = max(clock.get(name, 0), count)

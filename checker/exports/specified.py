@@ -7,18 +7,18 @@ from collections.abc import Sequence
 from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..errors import SpecificationError
-from ..result import Witness
+from ..result import Counterexample
 from ..tlc.configuration import require_specification
-from ..tlc.mapping import Image
-from ..tlc.schedule import schedule_of
-from ..trace import Trace, record
+from ..tlc.mapping import TlaState
+from ..tlc.schedule import trace_to_schedule
+from ..trace import Trace, record_trace
 from ..trace.replay import replay
 
 
-def trace_of(
+def trace_from_states(
     calls: ModelCalls,
     bounds: Bounds,
-    images: Sequence[Image],
+    states: Sequence[TlaState],
     *,
     loop: int | None = None,
     property: str | None = None,
@@ -32,14 +32,14 @@ def trace_of(
     """
     require_specification(calls.loaded.name, ())
     try:
-        schedule = schedule_of(calls, bounds, images, loop)
+        schedule = trace_to_schedule(calls, bounds, states, loop)
     except (KeyError, TypeError, AttributeError) as error:
         raise SpecificationError(
             f"these are no states of the specification of {calls.loaded.name}: {type(error).__name__} {error}"
         ) from None
     explanation = f"{source} found that {property} does not hold here"
-    witness = None if property is None else Witness(schedule, explanation, loop=loop)
-    trace = record(calls, bounds, schedule, property=property, witness=witness, source=source)
+    witness = None if property is None else Counterexample(schedule, explanation, loop=loop)
+    trace = record_trace(calls, bounds, schedule, property=property, witness=witness, source=source)
     if property is not None and replay(trace).violation == "gone":
         raise SpecificationError(
             f"{source} says that {property} does not hold, and in the Python model's run it does; is "

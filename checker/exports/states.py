@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from ..trace.data import Delivery, Trace, TracePacket, TraceStep, Waiting
-from ..trace.journeys import moved
+from ..trace.journeys import update_in_transit
 from ..trace.values import Value
 
 
@@ -38,7 +38,7 @@ def global_states(trace: Trace) -> Iterator[GlobalState]:
         for new in step.states:
             states[new.process - 1] = new.state
             down = down | {new.process} if new.down else down - {new.process}
-        moved(in_transit, step)
+        update_in_transit(in_transit, step)
         delivered += step.delivered
         yield GlobalState(
             number,

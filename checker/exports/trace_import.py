@@ -6,30 +6,30 @@ from collections.abc import Callable
 from pathlib import Path
 
 from ..files import read_text
-from ..question import Question
-from ..tlc.configuration import property_of
+from ..question import Problem
+from ..tlc.configuration import formula_to_property
 from ..trace import Trace
-from .from_dump import dumped_states, trace_of_dump
-from .from_itf import from_ours, images, is_ours, read_itf, read_json
+from .from_dump import parse_dump, trace_from_dump
+from .from_itf import is_precede_itf, parse_spec_states, read_itf, read_json, trace_from_precede_itf
 from .from_tlc import read_tlc
-from .specified import trace_of
+from .specified import trace_from_states
 
 
-def import_trace(file: Path, model: str | None, build_problem: Callable[[], Question]) -> Trace:
+def import_trace(file: Path, model: str | None, build_problem: Callable[[], Problem]) -> Trace:
     """Read an ITF file, TLC's output or TLC's JSON dump, and replay it with the Python model.
 
     `build_problem` gives the model and the bounds; it is not called for an ITF file that precede exported.
     """
     if read_text(file, "trace", 64 * 2**20).lstrip()[:1] not in ("{", "["):
         output = read_tlc(file)
-        states, loop, source, violated = output.images, output.loop, "TLC", output.violated
-    elif (dumped := dumped_states(read_json(file))) is not None:
+        states, loop, source, violated = output.states, output.loop, "TLC", output.violated
+    elif (dumped := parse_dump(read_json(file))) is not None:
         problem = build_problem()
-        return trace_of_dump(problem.calls, problem.bounds, dumped)
-    elif is_ours(document := read_itf(file)):
-        return from_ours(document, model)
+        return trace_from_dump(problem.calls, problem.bounds, dumped)
+    elif is_precede_itf(document := read_itf(file)):
+        return trace_from_precede_itf(document, model)
     else:
-        (states, loop), source, violated = images(document), "ITF", None
+        (states, loop), source, violated = parse_spec_states(document), "ITF", None
     problem = build_problem()
-    name = None if violated is None else property_of(violated)
-    return trace_of(problem.calls, problem.bounds, states, loop=loop, property=name, source=source)
+    name = None if violated is None else formula_to_property(violated)
+    return trace_from_states(problem.calls, problem.bounds, states, loop=loop, property=name, source=source)

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from ..diagram import draw
+from ..diagram import draw_diagram
 from ..trace.data import Trace
-from .dot import dot
-from .itf import itf
-from .mermaid import mermaid
-from .python import python
-from .shiviz import shiviz
-from .tla import tla
+from .dot import to_dot
+from .itf import to_itf
+from .mermaid import to_mermaid
+from .python import to_python
+from .shiviz import to_shiviz
+from .tla import to_tla
 
 FORMATS = {
     "itf": ".itf.json",
@@ -29,9 +29,9 @@ def export(trace: Trace, format: str, name: str = "Trace", model: str | None = N
     `name` is the TLA+ module's name, and `model` names the user's own model. Raises UsageError.
     """
     if format == "tla":
-        module, configuration = tla(trace, name)
+        module, configuration = to_tla(trace, name)
         return {".tla": module} | ({} if configuration is None else {".cfg": configuration})
     if format == "python":
-        return {".py": python(trace, model)}
-    makers = {"itf": itf, "shiviz": shiviz, "mermaid": mermaid, "dot": dot, "svg": draw}
+        return {".py": to_python(trace, model)}
+    makers = {"itf": to_itf, "shiviz": to_shiviz, "mermaid": to_mermaid, "dot": to_dot, "svg": draw_diagram}
     return {FORMATS[format]: makers[format](trace)}

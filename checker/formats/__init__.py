@@ -10,7 +10,16 @@ from __future__ import annotations
 
 from .audit import AUDIT
 from .exploring import EXPLORATION, LEVEL, QUERY
-from .parts import BOUNDS, COMPARISON, SENDING, Format, compared, compared_model, differences, measured
+from .parts import (
+    BOUNDS_FIELDS,
+    SENDING_FIELDS,
+    TLC_COMPARISON_FIELDS,
+    Format,
+    compared_model_fields,
+    compared_quantity_fields,
+    difference_fields,
+    size_fields,
+)
 from .proofs import BOUNDED, MINIMAL, PROOFS, THEOREM
 from .seeking import SEEK, SHRUNK
 from .silence import SILENCE
@@ -68,7 +77,7 @@ RESULT = Format(
         "readings": "the letter of every reading of the model",
         "settings": "the parameters of the model that were set, a text for each, such as K=5",
         "digest": "changes with the source of the model, its readings and its parameters",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "channel": "as in the bounds",
         "scenario": "the name of the scenario, or null",
         "verdict": "holds, violated or incomplete; a violation beats incomplete",
@@ -104,7 +113,7 @@ RESULT = Format(
         "labels[].changed": "executions that changed the variable it rewrites; null where it rewrites none",
         "labels[].waited": "calls in which it made a packet wait; null if it is no wait condition",
         "notes": "remarks",
-        **SENDING,
+        **SENDING_FIELDS,
     },
 )
 
@@ -114,7 +123,7 @@ DEMO = Format(
     {
         "checked": f"of each algorithm explored its {RESULT.name}",
         "broken": f"the {RESULT.name} of the broken reading",
-        **COMPARISON,
+        **TLC_COMPARISON_FIELDS,
     },
 )
 
@@ -150,7 +159,7 @@ BENCH = Format(
     1,
     {
         "machine": "a description of the machine",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "measurements": "one for each model and tool",
         "measurements[].model": "the model",
         "measurements[].tool": '"precede", "TLC -workers 2" or "SPIN 6.5.2"',
@@ -171,7 +180,7 @@ GROWTH = Format(
         "machine": "processor, cores, system and versions",
         "model": "the model as it was named",
         "readings": "the readings asked for",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "rounds": "how often each row was measured; the engines take turns",
         "rows": "one for each number of sends and engine",
         "rows[].sends": "sends in the whole run, at most",
@@ -194,7 +203,7 @@ ABLATION = Format(
     {
         "model": "the model as it was named",
         "readings": "the letter of every reading of the model",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "whole": "the verdicts on the model with all its steps, by property",
         "distinct_states": "global states of the model with all its steps; null when not all were explored",
         "mean_units": "mean size of the distinct packets in transit, in the paper's units; null: not measured",
@@ -228,13 +237,13 @@ SIZES = Format(
     {
         "model": "the model as it was named",
         "readings": "the letter of every reading of the model",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "complete": "whether the whole bound was explored",
         "stopped": "what stopped the search; null when it is complete",
         "exit_code": "0 when complete, 3 otherwise",
         "distinct_states": "global states",
-        **measured("packets", "packets of messages"),
-        **measured("signals", "packets of the protocol itself"),
+        **size_fields("packets", "packets of messages"),
+        **size_fields("signals", "packets of the protocol itself"),
         "largest": "a shortest run to a packet of the largest size; null without one",
         "largest.measure": "bytes, or units where the model gives no bytes",
         "largest.size": "its size",
@@ -259,7 +268,7 @@ ASSUMPTIONS = Format(
         "cells[].switch": "what is changed: unordered, fifo, fifo-delivery, self-network, self-at-send, duplicate, "
         "loss, crash or crash+restart",
         "cells[].verdict": "holds, violated (CausalOrder or Integrity), stuck (Delivery), not applicable or incomplete",
-        **{f"cells[].{name.replace('bounds', 'bound', 1)}": text for name, text in BOUNDS.items()},
+        **{f"cells[].{name.replace('bounds', 'bound', 1)}": text for name, text in BOUNDS_FIELDS.items()},
         "cells[].property": "the violated property, or null; CausalOrder and Integrity go before Delivery",
         "cells[].trace_length": "steps of its counterexample, or null",
         "cells[].loop": "whether the counterexample is a run that goes on for ever",
@@ -272,20 +281,24 @@ COMPARE = Format(
     "precede-compare",
     1,
     {
-        **compared_model("a"),
-        **compared_model("b"),
-        **BOUNDS,
+        **compared_model_fields("a"),
+        **compared_model_fields("b"),
+        **BOUNDS_FIELDS,
         "complete": "whether all runs that both allow were explored, within the bound",
         "stopped": "what stopped the search; null when it is complete",
         "exit_code": "0 when complete, whether or not the two differ; 3 otherwise",
         "distinct_states": "global states of both side by side",
         "copies": "distinct packets of both, told apart by the past before their sends",
         "deliveries": "packets that one algorithm delivers while the other makes them wait",
-        **differences("deliveries"),
-        **compared("facts", "the facts that the copies carry", "a fact that the other lacks"),
-        **compared("units", "sizes of the copies, each in the unit of its own paper", "the larger size"),
-        **compared("bytes", "sizes of the copies counted as by Jang et al.", "the larger size"),
-        **compared("state_facts", "the facts that the process states hold", "a fact that the other lacks"),
+        **difference_fields("deliveries"),
+        **compared_quantity_fields("facts", "the facts that the copies carry", "a fact that the other lacks"),
+        **compared_quantity_fields(
+            "units", "sizes of the copies, each in the unit of its own paper", "the larger size"
+        ),
+        **compared_quantity_fields("bytes", "sizes of the copies counted as by Jang et al.", "the larger size"),
+        **compared_quantity_fields(
+            "state_facts", "the facts that the process states hold", "a fact that the other lacks"
+        ),
         "seconds": "of the search",
         "notes": "remarks",
     },

@@ -5,7 +5,7 @@ A *level* is the set of states at one depth of the breadth-first search.
 
 from __future__ import annotations
 
-from .parts import BOUNDS, Format
+from .parts import BOUNDS_FIELDS, Format
 
 EXPLORATION = Format(
     "precede-exploration",
@@ -15,7 +15,7 @@ EXPLORATION = Format(
         "readings": "the letter of every reading of the model",
         "settings": "the parameters that were set, by name, encoded as in traces",
         "digest": "changes with the source of the model, its readings and its parameters; null in old folders",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "scenario": "the text of the scenario that the runs follow, or null",
         "properties": "the names of the properties that are judged",
         "to_the_end": "whether the search goes on when every property is decided",

@@ -27,7 +27,7 @@ class Format:
         return {"format": self.name, "version": self.version, "tool": TOOL, **values}
 
 
-BOUNDS = {
+BOUNDS_FIELDS = {
     "bounds": "the bound that the runs stay within",
     "bounds.processes": "the number of processes",
     "bounds.sends": "sends in the whole run, at most",
@@ -42,7 +42,7 @@ BOUNDS = {
     "bounds.restarts": "restarts of crashed processes, at most",
 }
 
-SENDING = {
+SENDING_FIELDS = {
     "warnings": "the warnings under the verdict, a string for each",
     "sending": "how far the algorithm lets processes send within the bound; null if the search ended early",
     "sending.allowed": "the most sends that the bound permits in one run",
@@ -52,7 +52,7 @@ SENDING = {
     "sending.stopped": "what stopped the search for these figures, or null",
 }
 
-COMPARISON = {
+TLC_COMPARISON_FIELDS = {
     "comparison": "the figures of both side by side, or null without TLC",
     "comparison[].what": "the name of the figure: verdict, distinct states, ...",
     "comparison[].ours": "that of precede",
@@ -61,7 +61,7 @@ COMPARISON = {
 }
 
 
-def measured(name: str, what: str) -> dict[str, str]:
+def size_fields(name: str, what: str) -> dict[str, str]:
     """Describe the fields for the size statistics of packets or signals."""
     fields = {name: f"the {what} that were in transit", f"{name}.count": "how many are distinct"}
     for measure, unit in (("units", "in the paper's own unit"), ("bytes", "counted as by Jang et al.")):
@@ -73,7 +73,7 @@ def measured(name: str, what: str) -> dict[str, str]:
     return fields
 
 
-def compared_model(side: str) -> dict[str, str]:
+def compared_model_fields(side: str) -> dict[str, str]:
     """Describe the fields that identify one of two compared algorithms; `side` is "a" or "b"."""
     return {
         side: f"algorithm {side.upper()}",
@@ -83,7 +83,7 @@ def compared_model(side: str) -> dict[str, str]:
     }
 
 
-def differences(name: str) -> dict[str, str]:
+def difference_fields(name: str) -> dict[str, str]:
     """Describe the fields for the cases in which one of two algorithms has more than the other."""
     fields = {}
     for side in ("a", "b"):
@@ -96,7 +96,7 @@ def differences(name: str) -> dict[str, str]:
     return fields
 
 
-def compared(name: str, what: str, more: str) -> dict[str, str]:
+def compared_quantity_fields(name: str, what: str, more: str) -> dict[str, str]:
     """Describe the fields for one quantity that is compared over all copies or process states."""
     return {
         name: f"{what}; null where one of the two does not say; more is {more}",
@@ -104,5 +104,5 @@ def compared(name: str, what: str, more: str) -> dict[str, str]:
         f"{name}.equal": "how many of them are equal in both; null if not counted",
         f"{name}.mean_a": "the mean of A; null where it is not counted",
         f"{name}.mean_b": "the mean of B; null where it is not counted",
-        **differences(name),
+        **difference_fields(name),
     }

@@ -6,7 +6,7 @@ control information. `THEOREM`: the automatic proof of a model.
 
 from __future__ import annotations
 
-from .parts import BOUNDS, SENDING, Format
+from .parts import BOUNDS_FIELDS, SENDING_FIELDS, Format
 
 PROOFS = Format(
     "precede-proofs",
@@ -37,7 +37,7 @@ BOUNDED = Format(
         "model": "the model as it was named",
         "readings": "the letter of every reading of the model",
         "settings": "the parameters that were set, by name",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "steps": "steps of a run, at most",
         "complete": "whether every property was decided for all runs of so many steps, or violated",
         "stopped": "what stopped the search; null when it is complete",
@@ -54,7 +54,7 @@ BOUNDED = Format(
     },
 )
 
-_KIND = {
+_MINIMAL_COUNT_FIELDS = {
     "count": "how many distinct ones there are, told apart by their pasts",
     "decided": "of them those that were looked at",
     "facts": "facts of their smallest sets: each has a continuation that ends against causal order without it",
@@ -68,7 +68,7 @@ MINIMAL = Format(
         "model": "the model as it was named",
         "readings": "the letter of every reading of the model",
         "settings": "the parameters that were set, by name",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "more_sends": "sends of a continuation, at most",
         "complete": "whether all states and copies at the bound were looked at",
         "stopped": "why not; null when they were",
@@ -77,7 +77,7 @@ MINIMAL = Format(
         "pasts": "distinct pasts, up to the names of the processes",
         "pasts_decided": "of them those that were looked at",
         "disordered": "states and copies whose past is itself against causal order, which are left out",
-        **{f"{kind}.{key}": text for kind in ("states", "copies") for key, text in _KIND.items()},
+        **{f"{kind}.{key}": text for kind in ("states", "copies") for key, text in _MINIMAL_COUNT_FIELDS.items()},
         "states": "process states",
         "copies": "copies of messages in transit",
         "sizes": "how many states and copies have a smallest set of so many facts, by the number of facts",
@@ -102,11 +102,11 @@ THEOREM = Format(
         "model": "the model as it was named",
         "readings": "the letter of every reading of the model",
         "settings": "the parameters that were set, by name",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "verdict": "proved, violated, open or outside the subset; a proof is about any number of processes and sends",
         "exit_code": "that of `precede prove`",
         "stopped": "what ended the attempt early, or null",
-        **SENDING,
+        **SENDING_FIELDS,
         "properties": "by name",
         "properties.*.verdict": "proved, violated or open",
         "properties.*.reason": "why no proof was found, or null",

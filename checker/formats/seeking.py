@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from .parts import BOUNDS, Format
+from .parts import BOUNDS_FIELDS, Format
 
 
-def _sizes(prefix: str) -> dict[str, str]:
+def _run_size_fields(prefix: str) -> dict[str, str]:
     return {
         f"{prefix}.processes": "processes",
         f"{prefix}.sends": "sends",
@@ -23,9 +23,9 @@ SHRUNK = Format(
         "property": "the property that the run violates",
         "explanation": "why, at the end of the smaller run",
         "before": "the run of the trace, up to its first violation",
-        **_sizes("before"),
+        **_run_size_fields("before"),
         "after": "the smaller run",
-        **_sizes("after"),
+        **_run_size_fields("after"),
         "tried": "runs that were executed",
         "proved": "for each measure, whether exploration showed that no violating run is smaller",
         "proved.processes": "fewer processes and no more sends",
@@ -48,7 +48,7 @@ SEEK = Format(
     {
         "model": "the model as it was named",
         "readings": "the letter of every reading of the model",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "seed": "selects the runs",
         "runs": "runs that were done",
         "steps": "steps of all of them",
@@ -61,7 +61,7 @@ SEEK = Format(
         "properties.*.seconds": "time from the start of the search to that run",
         "properties.*.found_length": "steps of that run up to the violation",
         "properties.*.trace_length": "steps of that run after shrinking",
-        **{f"properties.*.{name}": text for name, text in BOUNDS.items() if name == "bounds"},
+        **{f"properties.*.{name}": text for name, text in BOUNDS_FIELDS.items() if name == "bounds"},
         "properties.*.explanation": "what is wrong at its end",
         "verdict": "violated or incomplete",
         "stopped": "what ended the search before every property was violated, or null",

@@ -5,7 +5,7 @@ A *silence* is a period in which a process wants to send, but the algorithm does
 
 from __future__ import annotations
 
-from .parts import BOUNDS, Format
+from .parts import BOUNDS_FIELDS, Format
 
 SILENCE = Format(
     "precede-silence",
@@ -13,7 +13,7 @@ SILENCE = Format(
     {
         "model": "the model as it was named",
         "readings": "the letter of every reading of the model",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "verdict": "holds if every silence within the bound ends, even if it grows; else violated or incomplete",
         "complete": "whether the whole bound was explored; if not, the rounds are lower bounds",
         "stopped": "what stopped the search; null when it is complete",

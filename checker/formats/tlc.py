@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from .parts import COMPARISON, Format
+from .parts import TLC_COMPARISON_FIELDS, Format
 
 TLC = Format(
     "precede-tlc",
     1,
     {
         "agree": "whether all figures that can be compared are equal, and the sets of states if they were compared",
-        **COMPARISON,
+        **TLC_COMPARISON_FIELDS,
         "state_sets": "null, or the comparison of the two sets of states; with symmetry, TLC's states are taken in "
         "all renamings",
         "state_sets.common": "states in both",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .parts import BOUNDS, Format
+from .parts import BOUNDS_FIELDS, Format
 
 TRACE = Format(
     "precede-trace",
@@ -14,7 +14,7 @@ TRACE = Format(
         "title": "the model's own title",
         "readings": 'the letter of every reading of the model: {"RST-1": "a"}',
         "settings": "the value of every parameter of the model, encoded like a state",
-        **BOUNDS,
+        **BOUNDS_FIELDS,
         "scenario": "null, or the script that the run follows",
         "scenario.name": "its name",
         "scenario.text": "its text",

@@ -4,8 +4,8 @@ Instead of enumerating global states, it computes a *closure*: all local states 
 local state receives every packet whose causal past is compatible with its own.
 """
 
-from .applicability import why_not
-from .check import FailedCall
+from .applicability import explain_unsupported
+from .check import UnconfirmedCallError
 from .explore import explore_histories
 
-__all__ = ["FailedCall", "explore_histories", "why_not"]
+__all__ = ["UnconfirmedCallError", "explain_unsupported", "explore_histories"]

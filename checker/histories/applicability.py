@@ -9,10 +9,10 @@ from ..calls import ModelCalls
 from ..engine.past_detail import FULL, LIGHT
 from ..properties import UserProperty
 from ..scenario import Scenario
-from .symmetry import MOST_PROCESSES
+from .symmetry import MAX_PROCESSES
 
 
-def why_not(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> str | None:
+def explain_unsupported(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> str | None:
     """Return why the histories engine does not apply; None if it does.
 
     The engine needs local steps: one process acts on its own state and at most one packet.
@@ -35,10 +35,10 @@ def needs_transmissions(calls: ModelCalls, bounds: Bounds, scenario: Scenario | 
     )
 
 
-def why_not_symmetric(calls: ModelCalls, bounds: Bounds) -> str | None:
+def explain_no_symmetry(calls: ModelCalls, bounds: Bounds) -> str | None:
     """Return why symmetry reduction cannot be used, as far as is known before the search; else None."""
-    if bounds.processes > MOST_PROCESSES:
-        return f"at most {MOST_PROCESSES} processes, since all their renamings are tried"
+    if bounds.processes > MAX_PROCESSES:
+        return f"at most {MAX_PROCESSES} processes, since all their renamings are tried"
     if bounds.dests == "groups":
         return "groups tell processes apart"
     if calls.model.semantic or not calls.model.direct:
@@ -48,7 +48,7 @@ def why_not_symmetric(calls: ModelCalls, bounds: Bounds) -> str | None:
     return None
 
 
-def weights_for(calls: ModelCalls, properties: tuple[str | UserProperty, ...]) -> tuple[int, ...]:
+def select_abstraction_levels(calls: ModelCalls, properties: tuple[str | UserProperty, ...]) -> tuple[int, ...]:
     """Return the abstraction levels of pasts to try for these properties, the cheapest first.
 
     Light pasts keep the known messages, their destinations and the owner's deliveries. That suffices for CausalOrder,

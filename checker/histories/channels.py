@@ -8,7 +8,7 @@ there. The packet's past lists the sends, and the receiver's past the deliveries
 
 from __future__ import annotations
 
-from ..engine.arrays import pair_key, place_of
+from ..engine.arrays import find_slot, pair_key
 from ..engine.compiled import inlined, kernel
 from ..engine.enabled_actions import FIFO_DELIVERY
 from ..engine.pasts import is_delivered
@@ -17,7 +17,7 @@ from ..engine.pasts import is_delivered
 @inlined
 def is_accepted(answered, model, copy):
     """Return whether a cached model call shows that this model state accepts this copy."""
-    place = place_of(answered.keys, pair_key(model, copy))
+    place = find_slot(answered.keys, pair_key(model, copy))
     return answered.keys[place] != 0 and answered.values[place] >= 0
 
 

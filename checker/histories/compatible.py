@@ -13,7 +13,7 @@ from ..engine.compiled import kernel
 
 
 @kernel
-def lies_in(previous, numbers, event, newest):
+def is_on_chain(previous, numbers, event, newest):
     """Return whether an event (0 for none) is on the chain that ends with `newest`."""
     number = numbers[event]
     while numbers[newest] > number:
@@ -22,15 +22,15 @@ def lies_in(previous, numbers, event, newest):
 
 
 @kernel
-def agree(previous, numbers, one, other):
+def chains_agree(previous, numbers, one, other):
     """Return whether one of two chains of the same process is a prefix of the other."""
     if numbers[one] > numbers[other]:
-        return lies_in(previous, numbers, other, one)
-    return lies_in(previous, numbers, one, other)
+        return is_on_chain(previous, numbers, other, one)
+    return is_on_chain(previous, numbers, one, other)
 
 
 @kernel
-def sends_together(newest, sent, one, other):
+def count_joint_sends(newest, sent, one, other):
     """Count the sends that two agreeing frontiers know together; `sent` counts the sends up to each event."""
     total = 0
     for process in range(newest.shape[1]):
@@ -39,27 +39,27 @@ def sends_together(newest, sent, one, other):
 
 
 @kernel
-def can_coexist(owners, newest, previous, numbers, sent, one, other, most):
+def can_coexist(owners, newest, previous, numbers, sent, one, other, max_sends):
     """Return whether two frontiers (see `tables`) can occur in one global state with at most `max_sends` sends: their
     chains agree, and neither knows an event of the other's process that has not happened there."""
     first, second = owners[one], owners[other]
-    if first == second or sends_together(newest, sent, one, other) > most:
+    if first == second or count_joint_sends(newest, sent, one, other) > max_sends:
         return False
-    if not lies_in(previous, numbers, newest[other, first], newest[one, first]):
+    if not is_on_chain(previous, numbers, newest[other, first], newest[one, first]):
         return False
-    if not lies_in(previous, numbers, newest[one, second], newest[other, second]):
+    if not is_on_chain(previous, numbers, newest[one, second], newest[other, second]):
         return False
     for process in range(newest.shape[1]):
         mine, theirs = newest[one, process], newest[other, process]
-        if process != first and process != second and not agree(previous, numbers, mine, theirs):
+        if process != first and process != second and not chains_agree(previous, numbers, mine, theirs):
             return False
     return True
 
 
 @kernel
-def is_within(previous, numbers, newest, past, other):
+def is_known_to(previous, numbers, newest, past, other):
     """Return whether the past `other` knows every send that `past` knows."""
     for process in range(newest.shape[1]):
-        if not lies_in(previous, numbers, newest[past, process], newest[other, process]):
+        if not is_on_chain(previous, numbers, newest[past, process], newest[other, process]):
             return False
     return True

@@ -10,126 +10,130 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from ..calls import ModelCalls
-from ..engine.breadth_first import BreadthFirst
+from ..engine.breadth_first import BreadthFirstSearch
 from ..engine.decoding import Decoder
-from ..engine.explore import witness_of
-from ..engine.limits import Watch
+from ..engine.explore import build_counterexample
+from ..engine.limits import LimitMonitor
 from ..engine.local_verdicts import NEEDLESS_DELAY
-from ..engine.property_bits import UserJudge, bits_of
+from ..engine.property_bits import PropertyMonitor, assign_bits
 from ..engine.space import StateSpace
-from ..properties import UserProperty, name_of
-from ..result import Witness
+from ..properties import UserProperty, property_name
+from ..result import Counterexample
 from ..scenario import Scenario, ScriptedMessage, scripted_bounds
 from .closure import Closure
-from .protocol import ProtocolClosure
-from .scripts import script_of
-from .tables import Script
+from .protocol import TransmissionClosure
+from .scripts import extract_script
+from .tables import SendScript
 
-AnyClosure = Closure | ProtocolClosure
+AnyClosure = Closure | TransmissionClosure
 
-TRIES = 24
+MAX_SCRIPTS = 24
 """The most scripts to explore for one property bit."""
 
-SHORTER = 50_000
+MAX_SHORTENING_STATES = 50_000
 """By default, the search for a shorter run stops after this many global states."""
 
-Item = str | UserProperty
+Property = str | UserProperty
 
 
 @dataclass(frozen=True)
 class Confirmation:
     """The confirming run for one property bit, or None, and the number of scripts explored."""
 
-    witness: Witness | None
+    witness: Counterexample | None
     searched: int
 
 
-def confirm(closure: AnyClosure, bit: int, item: Item, watch: Watch, scenario: Scenario | None) -> Confirmation:
+def confirm_violation(
+    closure: AnyClosure, bit: int, item: Property, watch: LimitMonitor, scenario: Scenario | None
+) -> Confirmation:
     """Explore the candidates' scripts, cheapest first. Among candidates of equal cost, the shortest run wins."""
     index = bit.bit_length() - 1
-    noted = closure.noted
-    searched: set[Script] = set()
-    best: Witness | None = None
+    violations = closure.violations
+    searched: set[SendScript] = set()
+    best: Counterexample | None = None
     cost = -1
-    for place in range(int(noted.kept[index])):
-        if best is not None and int(noted.cost[index, place]) > cost:
+    for rank in range(int(violations.kept[index])):
+        if best is not None and int(violations.cost[index, rank]) > cost:
             break
-        script = script_of(closure, index, place)
+        script = extract_script(closure, index, rank)
         if script in searched:
             continue
-        if len(searched) == TRIES or watch.interrupted():
+        if len(searched) == MAX_SCRIPTS or watch.is_interrupted():
             break
         searched.add(script)
-        found = _search(closure.space.calls, _scenario_of(script, scenario), bit, item, watch)
+        found = _find_counterexample(closure.space.calls, _script_to_scenario(script, scenario), bit, item, watch)
         if found is not None and (best is None or len(found.schedule) < len(best.schedule)):
-            best, cost = found, int(noted.cost[index, place])
+            best, cost = found, int(violations.cost[index, rank])
     return Confirmation(best, len(searched))
 
 
-def shorten(
+def shorten_counterexamples(
     calls: ModelCalls,
-    items: dict[int, Item],
-    found: dict[int, Witness],
-    watch: Watch,
-    most_states: int,
+    items: dict[int, Property],
+    found: dict[int, Counterexample],
+    watch: LimitMonitor,
+    max_states: int,
     scenario: Scenario | None,
 ) -> bool:
     """Replace the runs in `found` by shorter ones, if there are any. `items` maps each bit to its property.
 
     Returns whether the runs are now known to be shortest.
     """
-    judged = tuple(dict.fromkeys(items[bit] for bit in found))
-    space = StateSpace(calls, calls.bounds, scenario, judge_facts="Minimality" in judged)
+    checked = tuple(dict.fromkeys(items[bit] for bit in found))
+    space = StateSpace(calls, calls.bounds, scenario, judge_facts="Minimality" in checked)
     decoder = Decoder(space)
-    here = {bit: _bit_of(bit, items[bit], judged) for bit in found}
-    run = BreadthFirst(space, decoder, UserJudge(decoder, judged), watch, list(here.values()))
-    run.judge_initial_state()
+    here = {bit: _translate_bit(bit, items[bit], checked) for bit in found}
+    run = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, checked), watch, list(here.values()))
+    run.check_initial_state()
     # a needless delay shows only when its state is expanded, one level later than a wrong step
     longest = max(len(witness.schedule) + (bit == NEEDLESS_DELAY) for bit, witness in found.items())
     levels = run.levels()
-    while not run.decided and run.depth + 1 < longest and next(levels, None) is not None:
-        if run.states > most_states or watch.interrupted():
+    while not run.is_decided and run.depth + 1 < longest and next(levels, None) is not None:
+        if run.states > max_states or watch.is_interrupted():
             break
     for bit, own in here.items():
-        if own in run.hits:
+        if own in run.violations:
             item = items[bit]
-            shorter = witness_of(run, own, name_of(item))
+            shorter = build_counterexample(run, own, property_name(item))
             if len(shorter.schedule) < len(found[bit].schedule):
                 found[bit] = shorter
     levels.close()
-    return run.decided or run.complete or (run.depth + 1 >= longest and watch.reason is None)
+    return run.is_decided or run.complete or (run.depth + 1 >= longest and watch.reason is None)
 
 
-def _search(calls: ModelCalls, scenario: Scenario | None, bit: int, item: Item, watch: Watch) -> Witness | None:
+def _find_counterexample(
+    calls: ModelCalls, scenario: Scenario | None, bit: int, item: Property, watch: LimitMonitor
+) -> Counterexample | None:
     """Return the shortest violating run of the scenario, or None. Without a scenario, check the initial state."""
     bounds = calls.bounds if scenario is None else scripted_bounds(scenario, calls.bounds)
-    name = name_of(item)
-    bit = _bit_of(bit, item, (item,))
+    name = property_name(item)
+    bit = _translate_bit(bit, item, (item,))
     space = StateSpace(calls, bounds, scenario, judge_facts=name == "Minimality")
     decoder = Decoder(space)
-    run = BreadthFirst(space, decoder, UserJudge(decoder, (item,)), watch, [bit])
-    run.judge_initial_state()
+    run = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, (item,)), watch, [bit])
+    run.check_initial_state()
     if scenario is not None:
         run.run()
-    return witness_of(run, bit, name) if bit in run.hits else None
+    return build_counterexample(run, bit, name) if bit in run.violations else None
 
 
-def search_all(calls: ModelCalls, script: Script, watch: Watch) -> None:
+def explore_script(calls: ModelCalls, script: SendScript, watch: LimitMonitor) -> None:
     """Explore every run with exactly these sends."""
-    scenario = _scenario_of(script, None)
+    scenario = _script_to_scenario(script, None)
     if scenario is None:
         return
     space = StateSpace(calls, scripted_bounds(scenario, calls.bounds), scenario, judge_facts=False)
     decoder = Decoder(space)
-    BreadthFirst(space, decoder, UserJudge(decoder, ()), watch, []).run()
+    BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), watch, []).run()
 
 
-def _bit_of(bit: int, item: Item, judged: tuple[Item, ...]) -> int:
+def _translate_bit(bit: int, item: Property, checked: tuple[Property, ...]) -> int:
     """Return a property's bit in a search of `checked` alone, where a user's properties get other bits."""
-    return bit if isinstance(item, str) else bits_of(judged)[item.name]
+    return bit if isinstance(item, str) else assign_bits(checked)[item.name]
 
 
-def _scenario_of(script: Script, whole: Scenario | None) -> Scenario | None:
+def _script_to_scenario(script: SendScript, whole: Scenario | None) -> Scenario | None:
     """Convert a script to a scenario; None if it is empty. Messages of the scenario `whole` keep their conditions."""
     if not any(script):
         return None

@@ -8,73 +8,75 @@ from __future__ import annotations
 import numpy as np
 
 from ..engine.enabled_actions import FIFO_DELIVERY
-from ..engine.limits import BrokenOff
+from ..engine.limits import Aborted
 from ..engine.local_verdicts import NEEDLESS_DELAY
 from ..result import PropertyResult
 from ..stop_reason import OUT_OF_MEMORY
 from .closure import Closure
-from .protocol import ProtocolClosure
-from .standstill import has_standstill, mark_resting, may_idle_for_ever, stays_held
+from .protocol import TransmissionClosure
+from .standstill import has_deadlock, has_idle_cycle, mark_quiescent, may_stay_buffered
 
-BY_DELAY = "holds because no message is held back needlessly"
-BY_CAUSAL_PAST = "holds because a message waits only for messages in its causal past"
-BY_STANDSTILL = "holds because every run ends, and none ends with a message undelivered"
+NO_DELAY_NOTE = "holds because no message is held back needlessly"
+CAUSAL_WAIT_NOTE = "holds because a message waits only for messages in its causal past"
+NO_DEADLOCK_NOTE = "holds because every run ends, and none ends with a message undelivered"
 
-PARTS = 1 << 10
+BLOCK_SIZE = 1 << 10
 """The deadlock search checks the limits after this many nodes (see `transmission_tables`)."""
 
 
-def delivery(closure: Closure | ProtocolClosure) -> PropertyResult:
+def check_delivery(closure: Closure | TransmissionClosure) -> PropertyResult:
     """Return the verdict on Delivery. Violations are left to the explicit-state engine, which finds shortest runs."""
     if not closure.complete:
         return PropertyResult("Delivery", "incomplete")
     if closure.space.calls.bounds.losses:
-        return _open("a packet may be lost")
-    if isinstance(closure, ProtocolClosure):
-        return _by_transmissions(closure)
-    if closure.holds_back_first:
-        return _open("a message waits needlessly or is relayed")
-    return PropertyResult("Delivery", "holds", note=BY_CAUSAL_PAST if closure.space.calls.model.semantic else BY_DELAY)
+        return _undecided_result("a packet may be lost")
+    if isinstance(closure, TransmissionClosure):
+        return _check_by_transmissions(closure)
+    if closure.has_unjustified_wait:
+        return _undecided_result("a message waits needlessly or is relayed")
+    return PropertyResult(
+        "Delivery", "holds", note=CAUSAL_WAIT_NOTE if closure.space.calls.model.semantic else NO_DELAY_NOTE
+    )
 
 
-def _by_transmissions(closure: ProtocolClosure) -> PropertyResult:
+def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:
     space, system = closure.space, closure.space.system
     if system.channel == FIFO_DELIVERY and system.duplicates:
-        return _open("a duplicate may block its channel")
-    waits_needlessly = bool(closure.noted.met[NEEDLESS_DELAY.bit_length() - 1])
-    may_idle = may_idle_for_ever(space.locals, space.steps, np.zeros(int(space.locals.size[0]), np.uint8))
+        return _undecided_result("a duplicate may block its channel")
+    waits_needlessly = bool(closure.violations.met[NEEDLESS_DELAY.bit_length() - 1])
+    may_idle = has_idle_cycle(space.locals, space.steps, np.zeros(int(space.locals.size[0]), np.uint8))
     may_be_blocked = system.channel == FIFO_DELIVERY or (system.queued and may_idle)
     may_not_arrive = closure.net.passes_on[0] or may_be_blocked or system.restarts
-    may_stay_held = stays_held(space.pasts, space.sends, space.held, space.locals, space.steps)
+    may_stay_held = may_stay_buffered(space.pasts, space.sends, space.held, space.locals, space.steps)
     if not (waits_needlessly or may_not_arrive or may_stay_held):
-        return PropertyResult("Delivery", "holds", note=BY_DELAY)
+        return PropertyResult("Delivery", "holds", note=NO_DELAY_NOTE)
     if may_idle:
-        return _open("a process may take internal steps for ever")
+        return _undecided_result("a process may take internal steps for ever")
     try:
-        return _by_standstills(closure.with_all_coexisting())
-    except (BrokenOff, MemoryError):
+        return _check_by_deadlock_search(closure.link_all_frontiers())
+    except (Aborted, MemoryError):
         closure.watch.reason = closure.watch.reason or OUT_OF_MEMORY
         return PropertyResult("Delivery", "incomplete")
 
 
-def _by_standstills(closure: ProtocolClosure) -> PropertyResult:
+def _check_by_deadlock_search(closure: TransmissionClosure) -> PropertyResult:
     if not closure.complete:
         return PropertyResult("Delivery", "incomplete")
     space, net = closure.space, closure.net
-    resting = np.zeros(int(net.parts.size[0]), np.uint8)
-    mark_resting(net, space.known_steps, space.locals, resting)
+    quiescent = np.zeros(int(net.parts.size[0]), np.uint8)
+    mark_quiescent(net, space.known_steps, space.locals, quiescent)
     chosen, cells = np.zeros(space.processes, np.int64), np.zeros(space.processes, np.int64)
-    for begin in range(0, len(resting), PARTS):
-        if closure.watch.interrupted():
+    for begin in range(0, len(quiescent), BLOCK_SIZE):
+        if closure.watch.is_interrupted():
             return PropertyResult("Delivery", "incomplete")
-        if has_standstill(
-            net, begin, min(begin + PARTS, len(resting)), chosen, cells, resting, space.known_steps, space.pasts,
+        if has_deadlock(
+            net, begin, min(begin + BLOCK_SIZE, len(quiescent)), chosen, cells, quiescent, space.known_steps, space.pasts,
             space.locals, space.bounds.sends,
         ):  # fmt: skip
-            return _open("a run may end with a message undelivered")
-    return PropertyResult("Delivery", "holds", note=BY_STANDSTILL)
+            return _undecided_result("a run may end with a message undelivered")
+    return PropertyResult("Delivery", "holds", note=NO_DEADLOCK_NOTE)
 
 
-def _open(reason: str) -> PropertyResult:
+def _undecided_result(reason: str) -> PropertyResult:
     note = f"{reason}, so this must be judged on global states (`--engine states`)"
     return PropertyResult("Delivery", "incomplete", note=note)

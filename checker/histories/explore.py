@@ -12,25 +12,25 @@ import numpy as np
 
 from ..bounds import Bounds
 from ..calls import ModelCalls
-from ..coverage import settled
+from ..coverage import downgrade_vacuous
 from ..engine.compiled import compilation_notes
-from ..engine.covered import judged_in, refuses_sends
+from ..engine.covered import count_events, may_have_refused_send
 from ..engine.explore import MINIMALITY_NEEDS_FACTS
-from ..engine.limits import Limits, Watch
+from ..engine.limits import LimitMonitor, Limits
 from ..engine.past_detail import FULL
 from ..errors import UsageError
-from ..loading.digest import named
+from ..loading.digest import model_result_fields
 from ..portable import peak_memory
 from ..progress import Progress
 from ..properties import UserProperty, require_local
 from ..result import PropertyResult, Result
 from ..scenario import Scenario
-from .applicability import needs_transmissions, weights_for, why_not, why_not_symmetric
-from .check import Check
-from .confirmation import SHORTER
-from .protocol import ProtocolClosure
+from .applicability import explain_no_symmetry, explain_unsupported, needs_transmissions, select_abstraction_levels
+from .check import HistoriesCheck
+from .confirmation import MAX_SHORTENING_STATES
+from .protocol import TransmissionClosure
 
-WEIGHTS = ("full", "light", "settled")
+LEVEL_NAMES = ("full", "light", "settled")
 
 
 def explore_histories(
@@ -43,7 +43,7 @@ def explore_histories(
     weight: int | None = None,
     by_symmetry: bool = False,
     assume_symmetry: bool = False,
-    shorter_within: int = SHORTER,
+    shorter_within: int = MAX_SHORTENING_STATES,
     scenario: Scenario | None = None,
 ) -> Result:
     """Check the properties on the closure of local states and packets.
@@ -56,38 +56,38 @@ def explore_histories(
     property fails. If the failing call may not occur in any real run, the error is `UnconfirmedCallError`.
     """
     require_local(properties, "--engine histories")
-    if reason := why_not(calls, bounds, scenario):
+    if reason := explain_unsupported(calls, bounds, scenario):
         raise UsageError(f"--engine histories does not apply: {reason}; --engine states does")
-    if by_symmetry and (reason := why_not_symmetric(calls, bounds)):
+    if by_symmetry and (reason := explain_no_symmetry(calls, bounds)):
         raise UsageError(f"--symmetry does not apply: {reason}")
-    judged = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
-    weights = (FULL,) if needs_transmissions(calls, bounds, scenario) else weights_for(calls, judged)
-    if weight is not None and weight != FULL and weights == (FULL,):
-        raise UsageError(f"{WEIGHTS[weight]} pasts do not decide these properties; they need full pasts")
-    with Watch(limits or Limits(), on_progress) as watch:
-        check = Check(calls, bounds, judged, watch, by_symmetry, scenario, assume_symmetry)
-        for chosen in (weight,) if weight is not None else weights:
-            if check.close(chosen):
+    checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
+    levels = (FULL,) if needs_transmissions(calls, bounds, scenario) else select_abstraction_levels(calls, checked)
+    if weight is not None and weight != FULL and levels == (FULL,):
+        raise UsageError(f"{LEVEL_NAMES[weight]} pasts do not decide these properties; they need full pasts")
+    with LimitMonitor(limits or Limits(), on_progress) as watch:
+        check = HistoriesCheck(calls, bounds, checked, watch, by_symmetry, scenario, assume_symmetry)
+        for chosen in (weight,) if weight is not None else levels:
+            if check.try_level(chosen):
                 break
         check.raise_failure()
         is_shortest = check.shorten(shorter_within)
-        labels, label_notes = check.labels()
+        labels, label_notes = check.label_counts()
         results = tuple(
             PropertyResult("Minimality", "not applicable", note=MINIMALITY_NEEDS_FACTS)
-            if item == "Minimality" and item not in judged
-            else check.result_of(item)
+            if item == "Minimality" and item not in checked
+            else check.build_result(item)
             for item in properties
         )
         watch.finished = True
         space = check.closure.space
         complete = check.closure.complete
-        judged_there = judged_in(space, check.closure.kept)
-        results = settled(results, properties, judged_there, calls.model)
+        event_counts = count_events(space, check.closure.retained)
+        results = downgrade_vacuous(results, properties, event_counts, calls.model)
         complete = complete and all(result.verdict != "incomplete" or result.empty for result in results)
         return Result(
             engine="histories",
             search="closure",
-            **named(calls.loaded),
+            **model_result_fields(calls.loaded),
             bounds=bounds,
             complete=complete,
             stopped=None if complete else watch.reason,
@@ -95,19 +95,19 @@ def explore_histories(
             distinct_states=None,
             transitions=None,
             depth=None,
-            local_states=check.local_states(),
+            local_states=check.count_local_states(),
             packets=int(np.count_nonzero(space.packets.reached[: int(space.packets.size[0])])),
             seconds=watch.seconds,
             peak_memory_bytes=peak_memory(),
             labels=labels,
             scenario=scenario.name if scenario else None,
             pairs=check.closure.pairs,
-            pasts=WEIGHTS[check.weight],
-            symmetry="assumed" if assume_symmetry else None if check.stood_for is None else "verified",
+            pasts=LEVEL_NAMES[check.level],
+            symmetry="assumed" if assume_symmetry else None if check.unreduced_states is None else "verified",
             shortest=is_shortest,
             notes=(*compilation_notes(), *check.notes(), *label_notes),
-            judged=judged_there,
+            judged=event_counts,
             exhaustive=check.closure.complete,
-            refuses_sends=refuses_sends(space),
-            effort=check.closure.effort if isinstance(check.closure, ProtocolClosure) else 0,
+            refuses_sends=may_have_refused_send(space),
+            effort=check.closure.effort if isinstance(check.closure, TransmissionClosure) else 0,
         )

@@ -11,10 +11,10 @@ import numpy as np
 
 from ..engine.arrays import mix
 from ..engine.compiled import kernel
-from ..engine.past_detail import earlier_of
+from ..engine.past_detail import previous_send
 from .compatible import can_coexist
-from .symmetry import is_compared, stands_for_orbit
-from .tables import COMPARED, COMPLETE
+from .symmetry import is_in_sample, is_representative
+from .tables import CHECK_ONLY, SATURATED
 
 
 @kernel
@@ -69,10 +69,10 @@ def add_frontier(frontiers, owner, newest, sent, hash):
 
 
 @kernel
-def add_if_coexisting(index, numbers, sent, new, other, most):
+def link_if_coexisting(index, numbers, sent, new, other, max_sends):
     """Link two frontiers with each other if they can coexist."""
     frontiers = index.frontiers
-    if can_coexist(frontiers.owner, frontiers.newest, index.events.previous, numbers, sent, new, other, most):
+    if can_coexist(frontiers.owner, frontiers.newest, index.events.previous, numbers, sent, new, other, max_sends):
         add_cell(index.cells, frontiers.coexisting, new, other)
         add_cell(index.cells, frontiers.coexisting, other, new)
         frontiers.length[new] += 1
@@ -80,7 +80,7 @@ def add_if_coexisting(index, numbers, sent, new, other, most):
 
 
 @kernel
-def add_coexisting(index, numbers, sent, new, cell, process, number, most):
+def link_from_list(index, numbers, sent, new, cell, process, number, max_sends):
     """Link `new` with the frontiers in the list `cell` that can coexist with it.
 
     Only frontiers that know fewer than `number` events of `process` are tried.
@@ -88,21 +88,21 @@ def add_coexisting(index, numbers, sent, new, cell, process, number, most):
     while cell > 0:
         other = index.cells.item[cell]
         if numbers[index.frontiers.newest[other, process]] < number:
-            add_if_coexisting(index, numbers, sent, new, other, most)
+            link_if_coexisting(index, numbers, sent, new, other, max_sends)
         cell = index.cells.rest[cell]
 
 
 @kernel
-def add_knowing(index, numbers, sent, new, event, most):
+def link_from_event(index, numbers, sent, new, event, max_sends):
     """Link `new` with the frontiers that know `event` and can coexist with it."""
     cell = index.events.told[event]
     while cell > 0:
-        add_if_coexisting(index, numbers, sent, new, index.cells.item[cell], most)
+        link_if_coexisting(index, numbers, sent, new, index.cells.item[cell], max_sends)
         cell = index.cells.rest[cell]
 
 
 @kernel
-def find_coexisting(index, numbers, sent, new, origin, received, sender, most):
+def link_coexisting(index, numbers, sent, new, origin, received, sender, max_sends):
     """Link the frontier `new` with all older frontiers that can coexist with it.
 
     `new` was first reached by a step from the frontier `origin` (0: none). If that step received the event `received`
@@ -116,16 +116,18 @@ def find_coexisting(index, numbers, sent, new, origin, received, sender, most):
     owner = frontiers.owner[new]
     if origin == 0:
         for other in range(1, new):
-            add_if_coexisting(index, numbers, sent, new, other, most)
+            link_if_coexisting(index, numbers, sent, new, other, max_sends)
     elif received > 0 and frontiers.length[sender] + events.length[received] < frontiers.length[origin]:
         before = numbers[received]
-        add_coexisting(index, numbers, sent, new, frontiers.coexisting[sender], frontiers.owner[sender], before, most)
-        add_knowing(index, numbers, sent, new, received, most)
+        link_from_list(
+            index, numbers, sent, new, frontiers.coexisting[sender], frontiers.owner[sender], before, max_sends
+        )
+        link_from_event(index, numbers, sent, new, received, max_sends)
     else:
         newest = frontiers.newest[new, owner]
-        add_coexisting(index, numbers, sent, new, frontiers.coexisting[origin], owner, numbers[newest] + 1, most)
+        link_from_list(index, numbers, sent, new, frontiers.coexisting[origin], owner, numbers[newest] + 1, max_sends)
         if newest != frontiers.newest[origin, owner]:
-            add_knowing(index, numbers, sent, new, newest, most)
+            link_from_event(index, numbers, sent, new, newest, max_sends)
     for event in frontiers.newest[new]:
         while event > 0:
             add_cell(index.cells, events.told, event, new)
@@ -134,7 +136,7 @@ def find_coexisting(index, numbers, sent, new, origin, received, sender, most):
 
 
 @kernel
-def sends_known(numbers, newest):
+def count_known_sends(numbers, newest):
     """Return the number of known sends, given the newest known send of each process."""
     total = 0
     for event in newest:
@@ -143,7 +145,7 @@ def sends_known(numbers, newest):
 
 
 @kernel
-def frontier_with(frontiers, owner, newest, event):
+def find_frontier_with(frontiers, owner, newest, event):
     """Return the frontier `newest` with the owner's entry replaced by `event`; 0 if it is not in the index.
 
     The entry after the last frontier serves as scratch space and must exist.
@@ -159,75 +161,75 @@ def frontier_with(frontiers, owner, newest, event):
 @kernel
 def frontier_after(frontiers, pasts, sends, event):
     """Return the frontier of the sender just after a send."""
-    return frontier_with(frontiers, sends.sender[event], pasts.newest[sends.past[event]], sends.known_as[event])
+    return find_frontier_with(frontiers, sends.sender[event], pasts.newest[sends.past[event]], sends.known_as[event])
 
 
 @kernel
-def file_locals(index, begin, end, most_frontiers, pasts, sends, locals, symmetry):
+def index_locals(index, begin, end, max_frontiers, pasts, sends, locals, symmetry):
     """Index the local states `begin` to `end - 1` by frontier, except those that symmetry reduction drops.
 
     Stops early if cells may run out or there are `max_frontiers` frontiers. Returns the first unprocessed local state.
     """
-    frontiers, cells, places = index.frontiers, index.cells, index.locals
+    frontiers, cells, entries = index.frontiers, index.cells, index.locals
     for local in range(begin, end):
         past = locals.past[local]
-        if sends_known(sends.number, pasts.newest[past]) == symmetry.most_sends:
-            if stands_for_orbit(symmetry, sends, pasts.owner[past], pasts.newest[past]):
-                places.frontier[local] = COMPLETE
-            elif is_compared(symmetry, pasts.owner[past], pasts.newest[past]):
-                places.frontier[local] = COMPARED
+        if count_known_sends(sends.number, pasts.newest[past]) == symmetry.most_sends:
+            if is_representative(symmetry, sends, pasts.owner[past], pasts.newest[past]):
+                entries.frontier[local] = SATURATED
+            elif is_in_sample(symmetry, pasts.owner[past], pasts.newest[past]):
+                entries.frontier[local] = CHECK_ONLY
             continue
         owner, newest = pasts.owner[past], pasts.newest[past]
         frontier, hash = find_frontier(frontiers, owner, newest)
         if frontier == 0:
             needed = 2 * frontiers.size[0] + symmetry.most_sends
-            if cells.size[0] + needed > len(cells.item) or frontiers.size[0] >= most_frontiers:
+            if cells.size[0] + needed > len(cells.item) or frontiers.size[0] >= max_frontiers:
                 return local
-            received = places.received[local]
+            received = entries.received[local]
             sender = frontier_after(frontiers, pasts, sends, received) if received > 0 else 0
             frontier = add_frontier(frontiers, owner, newest, sends.number, hash)
-            find_coexisting(
-                index, sends.number, sends.number, frontier, places.origin[local],
+            link_coexisting(
+                index, sends.number, sends.number, frontier, entries.origin[local],
                 sends.known_as[received] if sender > 0 else 0, sender, symmetry.most_sends - 1,
             )  # fmt: skip
-        places.frontier[local] = frontier
-        places.rest[local] = frontiers.locals[frontier]
+        entries.frontier[local] = frontier
+        entries.rest[local] = frontiers.locals[frontier]
         frontiers.locals[frontier] = local + 1
     return end
 
 
 @kernel
-def file_events(index, begin, end, pasts, sends):
+def index_events(index, begin, end, pasts, sends):
     """Index send events under their representatives."""
     events = index.events
     for event in range(begin, end):
-        events.previous[event] = earlier_of(pasts, sends, event)
-        kind = sends.known_as[event]
-        events.rest_alike[event] = events.alike[kind]
-        events.alike[kind] = event
+        events.previous[event] = previous_send(pasts, sends, event)
+        representative = sends.known_as[event]
+        events.rest_alike[event] = events.alike[representative]
+        events.alike[representative] = event
 
 
 @kernel
-def file_packets(index, begin, end, first_event, pasts, sends, packets):
+def index_packets(index, begin, end, first_event, pasts, sends, packets):
     """Index the packets `begin` to `end - 1` by send event and by the sender's frontier.
 
     Returns the number of *late* packets: those whose event has a representative from an earlier round, that is, before
     `first_event`.
     """
-    frontiers, places, events = index.frontiers, index.packets, index.events
+    frontiers, entries, events = index.frontiers, index.packets, index.events
     late = 0
     for packet in range(begin, end):
         event = packets.event[packet]
         past = sends.past[event]
         frontier, _ = find_frontier(frontiers, pasts.owner[past], pasts.newest[past])
         to = packets.to[packet]
-        places.rest_sent[packet] = frontiers.sent[frontier, to]
+        entries.rest_sent[packet] = frontiers.sent[frontier, to]
         frontiers.sent[frontier, to] = packet
-        places.rest_event[packet] = events.packets[event]
+        entries.rest_event[packet] = events.packets[event]
         events.packets[event] = packet
-        kind = sends.known_as[event]
-        if kind < first_event:
-            places.rest_late[packet] = events.late[kind, to]
-            events.late[kind, to] = packet
+        representative = sends.known_as[event]
+        if representative < first_event:
+            entries.rest_late[packet] = events.late[representative, to]
+            events.late[representative, to] = packet
             late += 1
     return late

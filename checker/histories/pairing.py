@@ -16,9 +16,9 @@ from __future__ import annotations
 from ..engine.compiled import kernel
 from ..engine.past_detail import FULL
 from ..engine.pasts import has_bit
-from .compatible import is_within
+from .compatible import is_known_to
 from .index import find_frontier
-from .symmetry import is_left_out
+from .symmetry import is_pruned
 
 
 @kernel
@@ -32,19 +32,19 @@ def add_pair(buffer, local, packet):
 
 
 @kernel
-def add_known(index, buffer, local, pasts, sends, locals, packets, dest_bits, per_process):
+def pair_with_known(index, buffer, local, pasts, sends, locals, packets, dest_bits, per_process):
     """Pair a local state with the packets of messages that it knows of and has not delivered."""
     past = locals.past[local]
     owner = pasts.owner[past]
     events = index.events
     for process in range(pasts.newest.shape[1]):
-        kind = pasts.newest[past, process]
-        while kind > 0:
-            addressed = (dest_bits[sends.dests[kind]] >> owner) & 1 != 0
-            if addressed and not has_bit(pasts.own[past], process * per_process + sends.number[kind] - 1):
-                event = events.alike[kind]
+        representative = pasts.newest[past, process]
+        while representative > 0:
+            addressed = (dest_bits[sends.dests[representative]] >> owner) & 1 != 0
+            if addressed and not has_bit(pasts.own[past], process * per_process + sends.number[representative] - 1):
+                event = events.alike[representative]
                 while event > 0:
-                    if sends.weight[0] == FULL or is_within(
+                    if sends.weight[0] == FULL or is_known_to(
                         events.previous, sends.number, pasts.newest, sends.past[event], past
                     ):
                         packet = events.packets[event]
@@ -53,28 +53,28 @@ def add_known(index, buffer, local, pasts, sends, locals, packets, dest_bits, pe
                                 add_pair(buffer, local, packet)
                             packet = index.packets.rest_event[packet]
                     event = events.rest_alike[event]
-            kind = events.previous[kind]
+            representative = events.previous[representative]
 
 
 @kernel
-def add_late(index, buffer, local, first, pasts, sends, locals, packets):
+def pair_with_late(index, buffer, local, first, pasts, sends, locals, packets):
     """Like `pair_with_known`, but only for late packets with numbers from `first` on."""
     past = locals.past[local]
     owner = pasts.owner[past]
     events = index.events
     for process in range(pasts.newest.shape[1]):
-        kind = pasts.newest[past, process]
-        while kind > 0:
-            packet = events.late[kind, owner]
+        representative = pasts.newest[past, process]
+        while representative > 0:
+            packet = events.late[representative, owner]
             while packet >= first and not has_bit(pasts.own[past], packets.slot[packet]):
-                if is_within(events.previous, sends.number, pasts.newest, sends.past[packets.event[packet]], past):
+                if is_known_to(events.previous, sends.number, pasts.newest, sends.past[packets.event[packet]], past):
                     add_pair(buffer, local, packet)
                 packet = index.packets.rest_late[packet]
-            kind = events.previous[kind]
+            representative = events.previous[representative]
 
 
 @kernel
-def add_unknown(index, buffer, local, owner, sends, packets, symmetry, room):
+def pair_with_unknown(index, buffer, local, owner, sends, packets, symmetry, scratch):
     """Pair a local state with packets from coexisting frontiers whose messages it does not know of."""
     frontier = index.locals.frontier[local]
     cell = index.frontiers.coexisting[frontier]
@@ -82,14 +82,14 @@ def add_unknown(index, buffer, local, owner, sends, packets, symmetry, room):
         other = index.cells.item[cell]
         packet = index.frontiers.sent[other, owner]
         while packet > 0:
-            if not is_left_out(symmetry, index.frontiers, frontier, other, packets.event[packet], sends, room):
+            if not is_pruned(symmetry, index.frontiers, frontier, other, packets.event[packet], sends, scratch):
                 add_pair(buffer, local, packet)
             packet = index.packets.rest_sent[packet]
         cell = index.cells.rest[cell]
 
 
 @kernel
-def pair_locals(index, buffer, begin, end, pasts, sends, locals, packets, dest_bits, per_process, symmetry, room):
+def pair_locals(index, buffer, begin, end, pasts, sends, locals, packets, dest_bits, per_process, symmetry, scratch):
     """Pair the local states `begin` to `end - 1` with all indexed packets.
 
     Returns the first local state whose pairs did not fit into the buffer, or `end`.
@@ -99,9 +99,9 @@ def pair_locals(index, buffer, begin, end, pasts, sends, locals, packets, dest_b
         if frontier == 0:
             continue
         size = buffer.size[0]
-        add_known(index, buffer, local, pasts, sends, locals, packets, dest_bits, per_process)
+        pair_with_known(index, buffer, local, pasts, sends, locals, packets, dest_bits, per_process)
         if frontier > 0:
-            add_unknown(index, buffer, local, pasts.owner[locals.past[local]], sends, packets, symmetry, room)
+            pair_with_unknown(index, buffer, local, pasts.owner[locals.past[local]], sends, packets, symmetry, scratch)
         if buffer.size[0] > len(buffer.pairs):
             buffer.size[0] = size
             return local
@@ -116,7 +116,7 @@ def pair_late(index, buffer, begin, end, first, pasts, sends, locals, packets):
         if index.locals.frontier[local] == 0:
             continue
         size = buffer.size[0]
-        add_late(index, buffer, local, first, pasts, sends, locals, packets)
+        pair_with_late(index, buffer, local, first, pasts, sends, locals, packets)
         if buffer.size[0] > len(buffer.pairs):
             buffer.size[0] = size
             return local
@@ -124,7 +124,7 @@ def pair_late(index, buffer, begin, end, first, pasts, sends, locals, packets):
 
 
 @kernel
-def add_older(index, buffer, frontier, before, packet):
+def pair_with_older(index, buffer, frontier, before, packet):
     """Pair a packet with the local states of a frontier that are older than `before`."""
     local = index.frontiers.locals[frontier]
     while local > 0:
@@ -134,7 +134,7 @@ def add_older(index, buffer, frontier, before, packet):
 
 
 @kernel
-def pair_packets(index, buffer, begin, end, before, pasts, sends, packets, symmetry, room):
+def pair_packets(index, buffer, begin, end, before, pasts, sends, packets, symmetry, scratch):
     """Pair the packets `begin` to `end - 1` with local states below `before` that do not know of their messages.
 
     Returns the first packet whose pairs did not fit into the buffer, or `end`.
@@ -151,10 +151,10 @@ def pair_packets(index, buffer, begin, end, before, pasts, sends, packets, symme
         cell = frontiers.coexisting[from_here]
         while cell > 0:
             frontier = index.cells.item[cell]
-            if frontiers.owner[frontier] == to and not is_left_out(
-                symmetry, frontiers, frontier, from_here, event, sends, room
+            if frontiers.owner[frontier] == to and not is_pruned(
+                symmetry, frontiers, frontier, from_here, event, sends, scratch
             ):
-                add_older(index, buffer, frontier, before, packet)
+                pair_with_older(index, buffer, frontier, before, packet)
             cell = index.cells.rest[cell]
         if buffer.size[0] > len(buffer.pairs):
             buffer.size[0] = size

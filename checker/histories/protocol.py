@@ -14,113 +14,113 @@ from typing import Any
 import numpy as np
 
 from ..engine.arrays import Array, reserve, reserve_hashed
-from ..engine.enabled_actions import Missing
-from ..engine.limits import Watch
-from ..engine.property_bits import UserJudge
+from ..engine.enabled_actions import MissingSteps
+from ..engine.limits import LimitMonitor
+from ..engine.property_bits import PropertyMonitor
 from ..engine.space import StateSpace
 from ..stop_reason import Stopped, StopReason
-from .protocol_network import drop_too_faulty, take_crashes, take_receipts
-from .protocol_pairing import file_parcels, file_parts, file_transmissions, pair_parcels, pair_parts
-from .protocol_steps import intern_knowledge, intern_part, take_internals, take_sends
-from .protocol_tables import new_net
-from .tables import Buffer
-from .violations import new_noted, note_initial
+from .protocol_network import drop_excess_faults, take_crashes, take_receipts
+from .protocol_pairing import index_nodes, index_parcels, index_transmissions, pair_nodes, pair_parcels
+from .protocol_steps import intern_knowledge, intern_node, take_internals, take_sends
+from .protocol_tables import new_transmission_tables
+from .tables import PairBuffer
+from .violations import new_violation_log, record_initial
 
-PAIRS = 1 << 14
+BATCH_SIZE = 1 << 14
 """The number of (node, parcel) pairs in one batch."""
 
 LINKED_COST = 6
 """The measured time for a node, in global states, if frontiers that know all sends are linked; else it is 1."""
 
-ENDLESS = Stopped(
+ENDLESS_REASON = Stopped(
     "a process may transmit the same packets again and again, so its history grows without end",
     StopReason.UNBOUNDED_HISTORY,
 )
 
 
-class ProtocolClosure:
+class TransmissionClosure:
     """Computes the closure with full pasts, in rounds: index the new objects, let new nodes act, try new pairs."""
 
-    def __init__(self, space: StateSpace, judge: UserJudge, watch: Watch) -> None:
+    def __init__(self, space: StateSpace, monitor: PropertyMonitor, watch: LimitMonitor) -> None:
         """Start on an empty `space`."""
         self.space = space
-        self.judge = judge
+        self.monitor = monitor
         self.watch = watch
         self.complete = False
         self._was_linked = False
-        self.buffer = Buffer(np.zeros((PAIRS, 2), np.int32), np.zeros(1, np.int64))
-        self.starts: list[int] = space.initial_row()[: space.processes].tolist()
-        if judge.active:
-            judge.judge_objects()
-        self._begin(space.bounds.sends - 1)
+        self.buffer = PairBuffer(np.zeros((BATCH_SIZE, 2), np.int32), np.zeros(1, np.int64))
+        self.starts: list[int] = space.initial_state()[: space.processes].tolist()
+        if monitor.active:
+            monitor.check_new_objects()
+        self._restart(space.bounds.sends - 1)
 
-    def _begin(self, most_sends: int) -> None:
+    def _restart(self, max_sends: int) -> None:
         """Start again from the initial states. Coexisting frontiers may know at most `max_sends` sends together.
 
         As long as only sends transmit, this is one less than the bound, since every unknown packet adds a send.
         """
-        self.most_sends = most_sends
-        self.noted = new_noted()
-        self.net = new_net(self.space.system)
+        self.max_sends = max_sends
+        self.violations = new_violation_log()
+        self.net = new_transmission_tables(self.space.system)
         self.pairs = self.rounds = 0
-        self._filed = {"events": 1, "parts": 0, "parcels": 1}
+        self._indexed = {"events": 1, "parts": 0, "parcels": 1}
         for process, state in enumerate(self.starts):
             self.net.knowledge.owner[process] = process
-            intern_part(self.net.parts, state, intern_knowledge(self.net.knowledge), 0, 0)
-        note_initial(self.noted, self.space.locals, self.space.processes)
+            intern_node(self.net.parts, state, intern_knowledge(self.net.knowledge), 0, 0)
+        record_initial(self.violations, self.space.locals, self.space.processes)
 
     def run(self) -> None:
         """Run rounds until nothing new appears or a limit is reached."""
         while not self._must_stop():
-            if self.net.has_others[0] and self.most_sends < self.space.bounds.sends:
-                self._begin(self.space.bounds.sends)
-            events, parts, parcels = (self._new(name) for name in ("events", "parts", "parcels"))
+            if self.net.has_others[0] and self.max_sends < self.space.bounds.sends:
+                self._restart(self.space.bounds.sends)
+            events, parts, parcels = (self._take_pending(name) for name in ("events", "parts", "parcels"))
             if parts[0] == parts[1]:
                 self.complete = True
                 return
-            self._file(events, parts, parcels)
+            self._add_to_index(events, parts, parcels)
             self.rounds += 1
-            if not (self._send(*parts) and self._pair(parts, parcels)):
+            if not (self._take_own_steps(*parts) and self._process_pairs(parts, parcels)):
                 return
 
-    def with_all_coexisting(self) -> ProtocolClosure:
+    def link_all_frontiers(self) -> TransmissionClosure:
         """Return this closure with links also between frontiers that know all sends together. Calls no model."""
-        if self.most_sends == self.space.bounds.sends:
+        if self.max_sends == self.space.bounds.sends:
             return self
         self._was_linked = True
         linked = copy(self)
         linked.complete = False
-        linked._begin(self.space.bounds.sends)
+        linked._restart(self.space.bounds.sends)
         linked.run()
         return linked
 
     def _must_stop(self) -> bool:
         if self.net.endless[0]:
-            self.watch.reason = ENDLESS
+            self.watch.reason = ENDLESS_REASON
             return True
         sizes = int(self.net.parts.size[0]), self.pairs, int(self.net.parcels.size[0]) - 1
         return self.watch.must_stop(*sizes, self.rounds, "histories")
 
-    def _new(self, name: str) -> tuple[int, int]:
-        begin, end = self._filed[name], int(getattr(self.net, name).size[0])
-        self._filed[name] = end
+    def _take_pending(self, name: str) -> tuple[int, int]:
+        begin, end = self._indexed[name], int(getattr(self.net, name).size[0])
+        self._indexed[name] = end
         return begin, end
 
-    def _file(self, events: tuple[int, int], parts: tuple[int, int], parcels: tuple[int, int]) -> None:
-        self._file_all(file_transmissions, *events)
-        self._file_all(file_parts, *parts)
-        file_parcels(self.net, *parcels)
+    def _add_to_index(self, events: tuple[int, int], parts: tuple[int, int], parcels: tuple[int, int]) -> None:
+        self._index_range(index_transmissions, *events)
+        self._index_range(index_nodes, *parts)
+        index_parcels(self.net, *parcels)
 
-    def _file_all(self, file: Any, begin: int, end: int) -> None:
+    def _index_range(self, index_kernel: Any, begin: int, end: int) -> None:
         while begin < end:
             net = self.net
             extra = end - begin
             reserve(net.cells, max(len(net.cells.item) // 2, 4 * (len(net.frontiers.owner) + extra)))
             net = self.net = net._replace(frontiers=reserve_hashed(net.frontiers, extra))
             most = int(net.frontiers.size[0]) + extra
-            begin = file(net, begin, end, most, self.most_sends)
+            begin = index_kernel(net, begin, end, most, self.max_sends)
 
-    def _send(self, begin: int, end: int) -> bool:
+    def _take_own_steps(self, begin: int, end: int) -> bool:
         """Take the sends, internal steps and crashes of the nodes `begin` to `end - 1`; False if interrupted."""
         space, parts = self.space, self.net.parts
         own = np.arange(begin, end, dtype=np.int32)
@@ -129,38 +129,42 @@ class ProtocolClosure:
         senders = own[(total < space.bounds.sends) & (space.locals.sent[states] < space.per_process)]
         others = own if space.system.has_internal or space.system.crashes else own[:0]
         pairs = np.zeros((0, 2), np.int32)
-        if not self._complete(pairs, np.unique(parts.state[senders]), np.unique(parts.state[others])):
+        if not self._compute_local_steps(pairs, np.unique(parts.state[senders]), np.unique(parts.state[others])):
             return False
         width = space.choices.shape[1]
-        for chosen in _batches(senders, PAIRS // width):
-            self._make_room(len(chosen) * width)
+        for chosen in _split_batches(senders, BATCH_SIZE // width):
+            self._reserve(len(chosen) * width)
             take_sends(
-                self.net, chosen, width, self.noted, space.send_steps, space.steps, space.local_packets, space.locals,
+                self.net, chosen, width, self.violations, space.send_steps, space.steps, space.local_packets, space.locals,
                 space.packets, space.pasts, space.sends, space.rules, space.script,
             )  # fmt: skip
-        for chosen in _batches(others, PAIRS):
-            self._make_room(len(chosen))
-            take_internals(self.net, chosen, self.noted, space.steps, space.local_packets, space.locals, space.packets)
-        for chosen in _batches(others, PAIRS) if space.system.crashes else ():
-            self._make_room(len(chosen))
-            take_crashes(self.net, chosen, self.noted, space.steps, space.local_packets, space.locals, space.packets)
+        for chosen in _split_batches(others, BATCH_SIZE):
+            self._reserve(len(chosen))
+            take_internals(
+                self.net, chosen, self.violations, space.steps, space.local_packets, space.locals, space.packets
+            )
+        for chosen in _split_batches(others, BATCH_SIZE) if space.system.crashes else ():
+            self._reserve(len(chosen))
+            take_crashes(
+                self.net, chosen, self.violations, space.steps, space.local_packets, space.locals, space.packets
+            )
         return True
 
-    def _pair(self, parts: tuple[int, int], parcels: tuple[int, int]) -> bool:
+    def _process_pairs(self, parts: tuple[int, int], parcels: tuple[int, int]) -> bool:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped."""
         most = self.space.bounds.sends
-        return self._take(
-            lambda begin: int(pair_parts(self.net, self.buffer, begin, parts[1], most)), *parts
-        ) and self._take(
+        return self._receive_in_batches(
+            lambda begin: int(pair_nodes(self.net, self.buffer, begin, parts[1], most)), *parts
+        ) and self._receive_in_batches(
             lambda begin: int(pair_parcels(self.net, self.buffer, begin, parcels[1], parts[0], most)), *parcels
         )
 
-    def _take(self, add_pairs: Callable[[int], int], begin: int, end: int) -> bool:
+    def _receive_in_batches(self, add_pairs: Callable[[int], int], begin: int, end: int) -> bool:
         """Like `Closure._fill_batches`, but compute the receipts of each batch; return False if stopped."""
         while begin < end:
             stopped_at = add_pairs(begin)
             if self.buffer.size[0] == 0 and stopped_at == begin:
-                self.buffer = Buffer(np.zeros((2 * len(self.buffer.pairs), 2), np.int32), self.buffer.size)
+                self.buffer = PairBuffer(np.zeros((2 * len(self.buffer.pairs), 2), np.int32), self.buffer.size)
                 continue
             begin = stopped_at
             if not self._receive(self.buffer.pairs[: self.buffer.size[0]]):
@@ -172,27 +176,27 @@ class ProtocolClosure:
         """Compute the receipts of these (node, parcel) pairs; return False if stopped."""
         space, net = self.space, self.net
         if net.most_faults:
-            pairs = pairs[: drop_too_faulty(net, pairs)]
+            pairs = pairs[: drop_excess_faults(net, pairs)]
         met = np.stack([net.parts.state[pairs[:, 0]], net.parcels.packet[pairs[:, 1]]], axis=1)
         none = np.zeros(0, np.int32)
-        if not self._complete(met, none, none) or self._must_stop():
+        if not self._compute_local_steps(met, none, none) or self._must_stop():
             return False
         self.pairs += len(pairs)
-        self._make_room(len(pairs))
+        self._reserve(len(pairs))
         take_receipts(
-            self.net, pairs, self.noted, space.known_steps, space.steps, space.local_packets, space.locals,
+            self.net, pairs, self.violations, space.known_steps, space.steps, space.local_packets, space.locals,
             space.packets,
         )  # fmt: skip
         return True
 
-    def _make_room(self, steps: int) -> None:
+    def _reserve(self, steps: int) -> None:
         """Reserve capacity for the results of `steps` steps with all their alternatives."""
         model, net = self.space.model, self.net
-        steps *= model.most_alternatives
+        steps *= model.max_alternatives
         lost = self.space.system.losses if self.space.system.queued else 0
         longest = self.rounds + lost + 2  # a process receives at most one parcel in each round
         received = steps * (1 + lost) * longest
-        reserve(net.parcels, steps * model.most_transmitted)
+        reserve(net.parcels, steps * model.max_transmitted)
         self.net = net._replace(
             knowledge=reserve_hashed(net.knowledge, (2 + lost) * steps + 1),
             events=reserve_hashed(net.events, steps),
@@ -200,7 +204,7 @@ class ProtocolClosure:
             received=reserve_hashed(net.received, received),
         )
 
-    def _complete(self, pairs: Array, senders: Array, others: Array) -> bool:
+    def _compute_local_steps(self, pairs: Array, senders: Array, others: Array) -> bool:
         """Compute and check the local steps of these pairs and local states; return False if interrupted."""
         space = self.space
 
@@ -208,18 +212,18 @@ class ProtocolClosure:
             return np.array([len(items)], np.int64)
 
         none = np.zeros(0, np.int32)
-        missing = Missing(
+        missing = MissingSteps(
             pairs.copy(), count(pairs), senders.copy(), count(senders), others.copy(), count(others),
             np.zeros((0, space.processes), np.int32), count(none), none, count(none), count(none),
         )  # fmt: skip
-        if not space.complete(missing, self.watch.interrupted):
+        if not space.compute_missing(missing, self.watch.is_interrupted):
             return False
-        if self.judge.active:
-            self.judge.judge_new(missing)
+        if self.monitor.active:
+            self.monitor.check_new_steps(missing)
         return True
 
     @property
-    def kept(self) -> Array:
+    def retained(self) -> Array:
         """A mask of the local states that the closure reached."""
         met: Array = self.space.locals.reached[: int(self.space.locals.size[0])] != 0
         return met
@@ -227,7 +231,7 @@ class ProtocolClosure:
     @property
     def local_states(self) -> int:
         """The number of local states that the closure reached."""
-        return int(np.count_nonzero(self.kept))
+        return int(np.count_nonzero(self.retained))
 
     @property
     def effort(self) -> int:
@@ -240,10 +244,10 @@ class ProtocolClosure:
         parts, parcels = int(self.net.parts.size[0]), int(self.net.parcels.size[0]) - 1
         return f"counted separately for each history of transmissions: {parts:,} local states, {parcels:,} packets"
 
-    def stood_for(self) -> None:
+    def count_unreduced(self) -> None:
         """Return None: this closure has no symmetry reduction."""
         return None
 
 
-def _batches(items: Array, size: int) -> list[Array]:
+def _split_batches(items: Array, size: int) -> list[Array]:
     return [items[begin : begin + max(1, size)] for begin in range(0, len(items), max(1, size))]

@@ -10,53 +10,53 @@ from __future__ import annotations
 
 import numpy as np
 
-from ..engine.arrays import DOWN, pair_key, place_of
+from ..engine.arrays import CRASHED_ID, find_slot, pair_key
 from ..engine.compiled import inlined, kernel
 from ..engine.enabled_actions import FIFO_DELIVERY, UNORDERED
 from ..engine.local_steps import WAITS
-from .protocol_steps import copy_knowledge, has_received, intern_knowledge, newest_with, take_step, with_received
+from .protocol_steps import copy_knowledge, has_received, insert_received, intern_knowledge, newest_known, take_step
 from .protocol_tables import CRASH, DUPLICATE, LOSS, RESTART
 
-BORROWED = (DUPLICATE + LOSS + CRASH + RESTART) << 11
+BORROW_BITS = (DUPLICATE + LOSS + CRASH + RESTART) << 11
 """The highest bit of each count. A subtraction sets one of them if a count becomes negative."""
 
 
 @kernel
-def is_allowed(faults, most_faults):
+def faults_allowed(faults, max_faults):
     """Return whether each of the four counts in `faults` is at most that in `max_faults`."""
-    return (most_faults - faults) & BORROWED == 0
+    return (max_faults - faults) & BORROW_BITS == 0
 
 
 @kernel
-def faults_in(net, known, parcel):
+def count_faults(net, known, parcel):
     """Return the packed fault counts that the knowledge `known` and the parcel (0: none) know of together."""
     knowledge = net.knowledge
     total = knowledge.faults[known]
     for process in range(knowledge.newest.shape[1]):
-        event = newest_with(net, known, parcel, process)
+        event = newest_known(net, known, parcel, process)
         if event > 0 and process != knowledge.owner[known]:
             total += knowledge.faults[net.events.before[event]]
     return total
 
 
 @kernel
-def drop_too_faulty(net, pairs):
+def drop_excess_faults(net, pairs):
     """Remove the (node, parcel) pairs that meet only after more faults than allowed; return how many are left."""
     kept = 0
     for place in range(len(pairs)):
-        part, parcel = pairs[place, 0], pairs[place, 1]
-        known = net.parts.knowledge[part]
+        node, parcel = pairs[place, 0], pairs[place, 1]
+        known = net.parts.knowledge[node]
         again = DUPLICATE if has_received(net.received, net.knowledge.received[known], parcel) else 0
-        if is_allowed(faults_in(net, known, parcel) + again, net.most_faults):
-            pairs[kept, 0], pairs[kept, 1] = part, parcel
+        if faults_allowed(count_faults(net, known, parcel) + again, net.most_faults):
+            pairs[kept, 0], pairs[kept, 1] = node, parcel
             kept += 1
     return kept
 
 
 @inlined
-def receipt_of(net, part, parcel, known_steps):
+def find_receive_step(net, node, parcel, known_steps):
     """Return the first local step in which a node receives a parcel; negative if it waits or is not computed."""
-    place = place_of(known_steps.keys, pair_key(net.parts.state[part], net.parcels.packet[parcel]))
+    place = find_slot(known_steps.keys, pair_key(net.parts.state[node], net.parcels.packet[parcel]))
     return known_steps.values[place] if known_steps.keys[place] != 0 else np.int32(WAITS)
 
 
@@ -80,53 +80,53 @@ def newest_unreceived(net, known, event, end):
 
 
 @kernel
-def known_after_fault(net, known, fault, lost):
+def add_fault(net, known, fault, lost):
     """Return the knowledge with one more fault; `lost` is the parcel that the fault loses, or 0."""
     new = copy_knowledge(net.knowledge, known)
     net.knowledge.faults[new] += fault
     if lost > 0:
-        net.knowledge.received[new] = with_received(net.received, net.knowledge.received[known], lost)
+        net.knowledge.received[new] = insert_received(net.received, net.knowledge.received[known], lost)
     return intern_knowledge(net.knowledge)
 
 
 @kernel
-def known_at_front(net, part, parcel, known_steps):
+def lose_parcels_ahead(net, node, parcel, known_steps):
     """Return a node's knowledge after the loss of all parcels that a FIFO channel would hand over before `parcel`.
 
     Returns -1 if the bound does not allow these losses. A duplicate has no fixed position, so nothing precedes it.
     """
-    known = np.int64(net.parts.knowledge[part])
+    known = np.int64(net.parts.knowledge[node])
     if has_received(net.received, net.knowledge.received[known], parcel):
         return known
     ahead = newest_unreceived(net, known, net.parcels.transmission[parcel], np.int64(parcel))
     while ahead > 0:
-        if net.channel == FIFO_DELIVERY or receipt_of(net, part, ahead, known_steps) >= 0:
-            if not is_allowed(faults_in(net, known, parcel) + LOSS, net.most_faults):
+        if net.channel == FIFO_DELIVERY or find_receive_step(net, node, ahead, known_steps) >= 0:
+            if not faults_allowed(count_faults(net, known, parcel) + LOSS, net.most_faults):
                 return -1
-            known = known_after_fault(net, known, LOSS, ahead)
+            known = add_fault(net, known, LOSS, ahead)
         ahead = newest_unreceived(net, known, net.parcels.transmission[ahead], ahead)
     return known
 
 
 @kernel
-def take_receipts(net, pairs, noted, known_steps, steps, local_packets, locals, packets):
+def take_receipts(net, pairs, violations, known_steps, steps, local_packets, locals, packets):
     """Take the receive steps of those (node, parcel) pairs that the channels allow."""
     for index in range(len(pairs)):
-        part, parcel = pairs[index, 0], pairs[index, 1]
-        step = receipt_of(net, part, parcel, known_steps)
-        known = np.int64(net.parts.knowledge[part])
+        node, parcel = pairs[index, 0], pairs[index, 1]
+        step = find_receive_step(net, node, parcel, known_steps)
+        known = np.int64(net.parts.knowledge[node])
         if step >= 0 and net.channel != UNORDERED:
-            known = known_at_front(net, part, parcel, known_steps)
+            known = lose_parcels_ahead(net, node, parcel, known_steps)
         if known >= 0:
-            take_step(net, part, known, parcel, step, 0, noted, steps, local_packets, locals, packets)
+            take_step(net, node, known, parcel, step, 0, violations, steps, local_packets, locals, packets)
 
 
 @kernel
-def take_crashes(net, wanted, noted, steps, local_packets, locals, packets):
+def take_crashes(net, wanted, violations, steps, local_packets, locals, packets):
     """Let the nodes `wanted` crash, or restart if they have crashed, as far as the bound allows."""
-    for part in wanted:
-        state, known = net.parts.state[part], net.parts.knowledge[part]
-        fault = RESTART if locals.model[state] == DOWN else CRASH
-        if is_allowed(faults_in(net, known, 0) + fault, net.most_faults):
-            after = known_after_fault(net, known, fault, 0)
-            take_step(net, part, after, 0, locals.fault[state], 0, noted, steps, local_packets, locals, packets)
+    for node in wanted:
+        state, known = net.parts.state[node], net.parts.knowledge[node]
+        fault = RESTART if locals.model[state] == CRASHED_ID else CRASH
+        if faults_allowed(count_faults(net, known, 0) + fault, net.most_faults):
+            after = add_fault(net, known, fault, 0)
+            take_step(net, node, after, 0, locals.fault[state], 0, violations, steps, local_packets, locals, packets)

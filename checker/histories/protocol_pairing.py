@@ -10,10 +10,10 @@ nodes that do not know of it.
 from __future__ import annotations
 
 from ..engine.compiled import kernel
-from .compatible import sends_together
-from .index import add_frontier, find_coexisting, find_frontier, frontier_with
+from .compatible import count_joint_sends
+from .index import add_frontier, find_frontier, find_frontier_with, link_coexisting
 from .pairing import add_pair
-from .protocol_network import is_allowed
+from .protocol_network import faults_allowed
 from .protocol_steps import has_received
 from .protocol_tables import DUPLICATE
 
@@ -23,11 +23,11 @@ def frontier_after(net, event):
     """Return the frontier of a process just after a transmission."""
     events = net.events
     newest = net.knowledge.newest[events.before[event]]
-    return frontier_with(net.frontiers, events.sender[event], newest, event)
+    return find_frontier_with(net.frontiers, events.sender[event], newest, event)
 
 
 @kernel
-def frontier_of(net, known, origin, received, most_sends):
+def intern_frontier(net, known, origin, received, max_sends):
     """Return the frontier of the knowledge `known`, indexing it if it is new; -1 if cells may run out."""
     frontiers, events = net.frontiers, net.events
     owner, newest = net.knowledge.owner[known], net.knowledge.newest[known]
@@ -41,13 +41,13 @@ def frontier_of(net, known, origin, received, most_sends):
         return -1
     sender = frontier_after(net, received) if received > 0 else 0
     frontier = add_frontier(frontiers, owner, newest, events.sent, hash)
-    if frontiers.total[frontier] <= most_sends:
-        find_coexisting(net, events.number, events.sent, frontier, origin, received, sender, most_sends)
+    if frontiers.total[frontier] <= max_sends:
+        link_coexisting(net, events.number, events.sent, frontier, origin, received, sender, max_sends)
     return frontier
 
 
 @kernel
-def file_transmissions(net, begin, end, most_frontiers, most_sends):
+def index_transmissions(net, begin, end, max_frontiers, max_sends):
     """Index the frontiers just before the transmissions `begin` to `end - 1`.
 
     Stops early if cells may run out or there are `max_frontiers` frontiers. Returns the first unprocessed transmission.
@@ -55,9 +55,9 @@ def file_transmissions(net, begin, end, most_frontiers, most_sends):
     """
     events = net.events
     for event in range(begin, end):
-        if net.frontiers.size[0] >= most_frontiers:
+        if net.frontiers.size[0] >= max_frontiers:
             return event
-        frontier = frontier_of(net, events.before[event], events.origin[event], events.received[event], most_sends)
+        frontier = intern_frontier(net, events.before[event], events.origin[event], events.received[event], max_sends)
         if frontier < 0:
             return event
         events.frontier[event] = frontier
@@ -65,23 +65,23 @@ def file_transmissions(net, begin, end, most_frontiers, most_sends):
 
 
 @kernel
-def file_parts(net, begin, end, most_frontiers, most_sends):
+def index_nodes(net, begin, end, max_frontiers, max_sends):
     """Index the nodes `begin` to `end - 1` by frontier. Stop and return as `index_transmissions` does."""
-    parts = net.parts
-    for part in range(begin, end):
-        if net.frontiers.size[0] >= most_frontiers:
-            return part
-        frontier = frontier_of(net, parts.knowledge[part], parts.origin[part], parts.received[part], most_sends)
+    nodes = net.parts
+    for node in range(begin, end):
+        if net.frontiers.size[0] >= max_frontiers:
+            return node
+        frontier = intern_frontier(net, nodes.knowledge[node], nodes.origin[node], nodes.received[node], max_sends)
         if frontier < 0:
-            return part
-        parts.frontier[part] = frontier
-        parts.rest[part] = net.frontiers.locals[frontier]
-        net.frontiers.locals[frontier] = part + 1
+            return node
+        nodes.frontier[node] = frontier
+        nodes.rest[node] = net.frontiers.locals[frontier]
+        net.frontiers.locals[frontier] = node + 1
     return end
 
 
 @kernel
-def file_parcels(net, begin, end):
+def index_parcels(net, begin, end):
     """Index the parcels `begin` to `end - 1` by the frontiers before their transmissions."""
     parcels = net.parcels
     for parcel in range(begin, end):
@@ -92,24 +92,24 @@ def file_parcels(net, begin, end):
 
 
 @kernel
-def leaves_room(net, frontier, event, most_sends):
+def within_send_bound(net, frontier, event, max_sends):
     """Return whether a frontier plus a transmission that it does not know of stays within the bound on sends."""
     if net.events.is_send[event] == 0:
         return True
     frontiers = net.frontiers
     before = net.events.frontier[event]
-    return sends_together(frontiers.newest, net.events.sent, frontier, before) < most_sends
+    return count_joint_sends(frontiers.newest, net.events.sent, frontier, before) < max_sends
 
 
 @kernel
-def add_known(net, buffer, part):
+def pair_with_known(net, buffer, node):
     """Pair a node with the parcels to its process that it knows of and has not received.
 
     If duplicates are allowed, offer the received ones again.
     """
     knowledge, parcels = net.knowledge, net.parcels
-    known = net.parts.knowledge[part]
-    again = is_allowed(knowledge.faults[known] + DUPLICATE, net.most_faults)
+    known = net.parts.knowledge[node]
+    again = faults_allowed(knowledge.faults[known] + DUPLICATE, net.most_faults)
     for process in range(knowledge.newest.shape[1]):
         event = knowledge.newest[known, process]
         while event > 0:
@@ -118,38 +118,38 @@ def add_known(net, buffer, part):
                 if parcels.to[parcel] == knowledge.owner[known] and (
                     again or not has_received(net.received, knowledge.received[known], parcel)
                 ):
-                    add_pair(buffer, part, parcel)
+                    add_pair(buffer, node, parcel)
                 parcel += 1
             event = net.events.previous[event]
 
 
 @kernel
-def pair_parts(net, buffer, begin, end, most_sends):
+def pair_nodes(net, buffer, begin, end, max_sends):
     """Pair the nodes `begin` to `end - 1` with all indexed parcels.
 
     Returns the first node whose pairs did not fit into the buffer, or `end`.
     """
-    for part in range(begin, end):
+    for node in range(begin, end):
         size = buffer.size[0]
-        add_known(net, buffer, part)
-        frontier = net.parts.frontier[part]
+        pair_with_known(net, buffer, node)
+        frontier = net.parts.frontier[node]
         owner = net.frontiers.owner[frontier]
         cell = net.frontiers.coexisting[frontier]
         while cell > 0:
             parcel = net.frontiers.sent[net.cells.item[cell], owner]
             while parcel > 0:
-                if leaves_room(net, frontier, net.parcels.transmission[parcel], most_sends):
-                    add_pair(buffer, part, parcel)
+                if within_send_bound(net, frontier, net.parcels.transmission[parcel], max_sends):
+                    add_pair(buffer, node, parcel)
                 parcel = net.parcels.rest_sent[parcel]
             cell = net.cells.rest[cell]
         if buffer.size[0] > len(buffer.pairs):
             buffer.size[0] = size
-            return part
+            return node
     return end
 
 
 @kernel
-def pair_parcels(net, buffer, begin, end, before, most_sends):
+def pair_parcels(net, buffer, begin, end, before, max_sends):
     """Pair the parcels `begin` to `end - 1` with the nodes below `before`. Return as `pair_nodes` does."""
     frontiers = net.frontiers
     for parcel in range(begin, end):
@@ -158,12 +158,14 @@ def pair_parcels(net, buffer, begin, end, before, most_sends):
         cell = frontiers.coexisting[net.events.frontier[event]]
         while cell > 0:
             frontier = net.cells.item[cell]
-            if frontiers.owner[frontier] == net.parcels.to[parcel] and leaves_room(net, frontier, event, most_sends):
-                part = frontiers.locals[frontier]
-                while part > 0:
-                    if part - 1 < before:
-                        add_pair(buffer, part - 1, parcel)
-                    part = net.parts.rest[part - 1]
+            if frontiers.owner[frontier] == net.parcels.to[parcel] and within_send_bound(
+                net, frontier, event, max_sends
+            ):
+                node = frontiers.locals[frontier]
+                while node > 0:
+                    if node - 1 < before:
+                        add_pair(buffer, node - 1, parcel)
+                    node = net.parts.rest[node - 1]
             cell = net.cells.rest[cell]
         if buffer.size[0] > len(buffer.pairs):
             buffer.size[0] = size

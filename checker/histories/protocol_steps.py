@@ -16,7 +16,7 @@ from ..engine.local_steps import WAITS_NEEDLESSLY
 from ..engine.local_verdicts import NEEDLESS_DELAY
 from ..engine.pasts import is_subset
 from .protocol_tables import DUPLICATE
-from .violations import note_violation
+from .violations import record_violation
 
 
 @kernel
@@ -39,24 +39,24 @@ def intern_knowledge(knowledge):
     for process in range(knowledge.newest.shape[1]):
         hash = mix(hash, knowledge.newest[new, process])
     mask = np.uint64(len(knowledge.table) - 1)
-    place = hash & mask
-    while knowledge.table[place] != 0:
-        old = knowledge.table[place] - 1
+    slot = hash & mask
+    while knowledge.table[slot] != 0:
+        old = knowledge.table[slot] - 1
         same = knowledge.owner[old] == knowledge.owner[new] and knowledge.received[old] == knowledge.received[new]
         same = same and knowledge.faults[old] == knowledge.faults[new]
         for process in range(knowledge.newest.shape[1]):
             same = same and knowledge.newest[old, process] == knowledge.newest[new, process]
         if same:
             return old
-        place = (place + np.uint64(1)) & mask
-    knowledge.table[place] = new + 1
+        slot = (slot + np.uint64(1)) & mask
+    knowledge.table[slot] = new + 1
     knowledge.hash[new] = hash
     knowledge.size[0] = new + 1
     return new
 
 
 @kernel
-def with_received(received, items, parcel):
+def insert_received(received, items, parcel):
     """Return the descending list `items` with `parcel` inserted."""
     rest = items
     while rest > 0 and received.event[rest] > parcel:
@@ -84,7 +84,7 @@ def has_received(received, items, parcel):
 
 
 @inlined
-def newest_with(net, known, parcel, process):
+def newest_known(net, known, parcel, process):
     """Return the newest transmission of a process that `known` or the parcel (0: none) knows of."""
     knowledge, events = net.knowledge, net.events
     mine = knowledge.newest[known, process]
@@ -96,7 +96,7 @@ def newest_with(net, known, parcel, process):
 
 
 @kernel
-def known_after_receipt(net, known, parcel):
+def learn_receipt(net, known, parcel):
     """Return the receiver's knowledge after a receipt: it gains the parcel and the sender's known transmissions.
 
     A parcel that it has received before counts as a duplicate.
@@ -104,16 +104,16 @@ def known_after_receipt(net, known, parcel):
     knowledge = net.knowledge
     new = copy_knowledge(knowledge, known)
     for process in range(knowledge.newest.shape[1]):
-        knowledge.newest[new, process] = newest_with(net, known, parcel, process)
+        knowledge.newest[new, process] = newest_known(net, known, parcel, process)
     if has_received(net.received, knowledge.received[known], parcel):
         knowledge.faults[new] += DUPLICATE
     else:
-        knowledge.received[new] = with_received(net.received, knowledge.received[known], parcel)
+        knowledge.received[new] = insert_received(net.received, knowledge.received[known], parcel)
     return intern_knowledge(knowledge)
 
 
 @kernel
-def known_after_transmission(net, known, event):
+def learn_transmission(net, known, event):
     """Return the knowledge of a process just after its own transmission."""
     new = copy_knowledge(net.knowledge, known)
     net.knowledge.newest[new, net.knowledge.owner[known]] = event
@@ -126,12 +126,12 @@ def intern_transmission(net, known, step, is_send, origin, received, steps, loca
     events, parcels = net.events, net.parcels
     hash = mix(mix(np.uint64(32), known), step)
     mask = np.uint64(len(events.table) - 1)
-    place = hash & mask
-    while events.table[place] != 0:
-        old = events.table[place] - 1
+    slot = hash & mask
+    while events.table[slot] != 0:
+        old = events.table[slot] - 1
         if events.before[old] == known and events.step[old] == step:
             return old
-        place = (place + np.uint64(1)) & mask
+        slot = (slot + np.uint64(1)) & mask
     new = events.size[0]
     sender = net.knowledge.owner[known]
     previous = net.knowledge.newest[known, sender]
@@ -147,7 +147,7 @@ def intern_transmission(net, known, step, is_send, origin, received, steps, loca
     events.frontier[new] = events.told[new] = events.length[new] = 0
     events.first[new] = parcels.size[0] if steps.length[step] > 0 else 0
     events.hash[new] = hash
-    events.table[place] = new + 1
+    events.table[slot] = new + 1
     events.size[0] = new + 1
     repeats = 0
     while previous > 0:
@@ -168,63 +168,63 @@ def intern_transmission(net, known, step, is_send, origin, received, steps, loca
 
 
 @kernel
-def intern_part(parts, state, known, origin, received):
+def intern_node(nodes, state, known, origin, received):
     """Return the number of a node, adding it if it is new. `origin` is the frontier before the step that leads to it,
     and `received` the transmission received in that step."""
     hash = mix(mix(np.uint64(33), state), known)
-    mask = np.uint64(len(parts.table) - 1)
-    place = hash & mask
-    while parts.table[place] != 0:
-        old = parts.table[place] - 1
-        if parts.state[old] == state and parts.knowledge[old] == known:
+    mask = np.uint64(len(nodes.table) - 1)
+    slot = hash & mask
+    while nodes.table[slot] != 0:
+        old = nodes.table[slot] - 1
+        if nodes.state[old] == state and nodes.knowledge[old] == known:
             return old
-        place = (place + np.uint64(1)) & mask
-    new = parts.size[0]
-    parts.state[new] = state
-    parts.knowledge[new] = known
-    parts.origin[new] = origin
-    parts.received[new] = received
-    parts.frontier[new] = parts.rest[new] = 0
-    parts.hash[new] = hash
-    parts.table[place] = new + 1
-    parts.size[0] = new + 1
+        slot = (slot + np.uint64(1)) & mask
+    new = nodes.size[0]
+    nodes.state[new] = state
+    nodes.knowledge[new] = known
+    nodes.origin[new] = origin
+    nodes.received[new] = received
+    nodes.frontier[new] = nodes.rest[new] = 0
+    nodes.hash[new] = hash
+    nodes.table[slot] = new + 1
+    nodes.size[0] = new + 1
     return new
 
 
 @kernel
-def sends_in(net, known, parcel):
+def count_sends(net, known, parcel):
     """Return the number of sends that `known` and the parcel (0: none) know of together."""
     total = 0
     for process in range(net.knowledge.newest.shape[1]):
-        total += net.events.sent[newest_with(net, known, parcel, process)]
+        total += net.events.sent[newest_known(net, known, parcel, process)]
     return total
 
 
 @kernel
-def take_step(net, part, known, parcel, step, is_send, noted, steps, local_packets, locals, packets):
+def take_step(net, node, known, parcel, step, is_send, violations, steps, local_packets, locals, packets):
     """Apply a local step and its alternatives to a node and a parcel (0: none), and record any violations.
 
     `known` is the node's knowledge, with the losses, crash or restart that the step needs.
     """
-    origin = net.parts.frontier[part]
+    origin = net.parts.frontier[node]
     if step == WAITS_NEEDLESSLY:
-        note_violation(noted, NEEDLESS_DELAY, sends_in(net, known, parcel), part, parcel, -1)
+        record_violation(violations, NEEDLESS_DELAY, count_sends(net, known, parcel), node, parcel, -1)
     if step < 0:
         return
     received = net.parcels.transmission[parcel]
     if parcel > 0:
-        known = known_after_receipt(net, known, parcel)
+        known = learn_receipt(net, known, parcel)
     while step >= 0:
         after = known
         if is_send != 0 or steps.length[step] > 0:
             event = intern_transmission(net, known, step, is_send, origin, received, steps, local_packets, packets)
-            after = known_after_transmission(net, known, event)
+            after = learn_transmission(net, known, event)
             if is_send == 0:
                 net.has_others[0] = 1
-        new = intern_part(net.parts, steps.next[step], after, origin, received)
+        new = intern_node(net.parts, steps.next[step], after, origin, received)
         locals.reached[steps.next[step]] = 1
         if steps.flags[step] != 0:
-            note_violation(noted, steps.flags[step], sends_in(net, after, 0), new, 0, new)
+            record_violation(violations, steps.flags[step], count_sends(net, after, 0), new, 0, new)
         step = steps.alternative[step]
 
 
@@ -246,11 +246,11 @@ def reaches_all(step, steps, local_packets, locals, packets, pasts, sends, rules
 
 @kernel
 def take_sends(
-    net, wanted, width, noted, send_steps, steps, local_packets, locals, packets, pasts, sends, rules, script
+    net, wanted, width, violations, send_steps, steps, local_packets, locals, packets, pasts, sends, rules, script
 ):
     """Take the sends of the nodes `wanted` that the scenario allows. The local steps must be computed already."""
-    for part in wanted:
-        state = net.parts.state[part]
+    for node in wanted:
+        state = net.parts.state[node]
         past, sent = locals.past[state], locals.sent[state]
         owner = pasts.owner[past]
         for choice in range(width):
@@ -259,7 +259,9 @@ def take_sends(
             ):
                 continue
             step = send_steps.items[locals.sends[state] + choice]
-            take_step(net, part, net.parts.knowledge[part], 0, step, 1, noted, steps, local_packets, locals, packets)
+            take_step(
+                net, node, net.parts.knowledge[node], 0, step, 1, violations, steps, local_packets, locals, packets
+            )
             while step >= 0:
                 if not reaches_all(step, steps, local_packets, locals, packets, pasts, sends, rules):
                     net.passes_on[0] = 1
@@ -267,12 +269,12 @@ def take_sends(
 
 
 @kernel
-def take_internals(net, wanted, noted, steps, local_packets, locals, packets):
+def take_internals(net, wanted, violations, steps, local_packets, locals, packets):
     """Take the internal steps of the nodes `wanted`, and record messages that they hold back needlessly."""
-    for part in wanted:
-        state = net.parts.state[part]
+    for node in wanted:
+        state = net.parts.state[node]
         if locals.flags[state] & NEEDLESS_DELAY != 0:
-            cost = sends_in(net, net.parts.knowledge[part], 0)
-            note_violation(noted, NEEDLESS_DELAY, cost, part, 0, part)
+            cost = count_sends(net, net.parts.knowledge[node], 0)
+            record_violation(violations, NEEDLESS_DELAY, cost, node, 0, node)
         step = locals.internal[state]
-        take_step(net, part, net.parts.knowledge[part], 0, step, 0, noted, steps, local_packets, locals, packets)
+        take_step(net, node, net.parts.knowledge[node], 0, step, 0, violations, steps, local_packets, locals, packets)

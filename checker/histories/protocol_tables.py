@@ -13,8 +13,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ..engine.arrays import Array, Held, new_table
-from ..engine.enabled_actions import System
+from ..engine.arrays import Array, HeldLists, new_hash_index
+from ..engine.enabled_actions import SystemConfig
 from .tables import Cells, Frontiers
 
 DUPLICATE, LOSS, CRASH, RESTART = 1, 1 << 12, 1 << 24, 1 << 36
@@ -54,7 +54,7 @@ class Transmissions(NamedTuple):
     size: Array
 
 
-class Parts(NamedTuple):
+class Nodes(NamedTuple):
     """Local states with their knowledge.
 
     `origin` and `received` describe the step that first led to the node, as in `Transmissions`. `rest` links the nodes
@@ -82,7 +82,7 @@ class Parcels(NamedTuple):
     size: Array
 
 
-class Net(NamedTuple):
+class TransmissionTables(NamedTuple):
     """All tables of the closure, and three flags of one element each.
 
     - `endless`: a process repeats a transmitting step in one run, more than `most_repeats` times.
@@ -94,9 +94,9 @@ class Net(NamedTuple):
 
     knowledge: Knowledge
     events: Transmissions
-    parts: Parts
+    parts: Nodes
     parcels: Parcels
-    received: Held
+    received: HeldLists
     frontiers: Frontiers
     cells: Cells
     endless: Array
@@ -107,32 +107,32 @@ class Net(NamedTuple):
     most_repeats: int
 
 
-def new_net(system: System) -> Net:
+def new_transmission_tables(system: SystemConfig) -> TransmissionTables:
     """Return tables that are empty except for the entries that stand for "none"."""
-    room = 256
+    capacity = 256
 
     def ints(*shape: int) -> Array:
-        return np.zeros((room, *shape), np.int32)
+        return np.zeros((capacity, *shape), np.int32)
 
     def hashes() -> Array:
-        return np.zeros(room, np.uint64)
+        return np.zeros(capacity, np.uint64)
 
     def table() -> Array:
-        return new_table(room)
+        return new_hash_index(capacity)
 
     def size(start: int) -> Array:
         return np.array([start], np.int64)
 
     n = system.processes
-    return Net(
-        Knowledge(ints(), ints(n), ints(), np.zeros(room, np.int64), hashes(), table(), size(0)),
+    return TransmissionTables(
+        Knowledge(ints(), ints(n), ints(), np.zeros(capacity, np.int64), hashes(), table(), size(0)),
         Transmissions(
             ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(),
             hashes(), table(), size(1),
         ),
-        Parts(ints(), ints(), ints(), ints(), ints(), ints(), hashes(), table(), size(0)),
+        Nodes(ints(), ints(), ints(), ints(), ints(), ints(), hashes(), table(), size(0)),
         Parcels(ints(), ints(), ints(), ints(), size(1)),
-        Held(ints(), ints(), hashes(), table(), size(1)),
+        HeldLists(ints(), ints(), hashes(), table(), size(1)),
         Frontiers(ints(), ints(n), ints(), ints(), ints(n), ints(), ints(), hashes(), table(), size(1)),
         Cells(ints(), ints(), size(1)),
         np.zeros(1, np.int64),

@@ -24,10 +24,10 @@ import numpy as np
 
 from ..engine.arrays import Array, mix
 from ..engine.compiled import kernel
-from ..engine.past_detail import FULL, LIGHT, earlier_of
-from .tables import COMPLETE
+from ..engine.past_detail import FULL, LIGHT, previous_send
+from .tables import SATURATED
 
-MOST_PROCESSES = 6
+MAX_PROCESSES = 6
 
 
 class Symmetry(NamedTuple):
@@ -47,13 +47,13 @@ class Symmetry(NamedTuple):
     one_in: int
 
 
-def new_symmetry(processes: int, most_sends: int, one_in: int) -> Symmetry:
+def new_symmetry(processes: int, max_sends: int, one_in: int) -> Symmetry:
     """Return the tables for all permutations; one orbit in `one_in` stays unreduced. 0 switches symmetry off."""
     names = np.array(list(permutations(range(processes))) if one_in else [], np.int64).reshape(-1, processes)
-    return Symmetry(names, np.zeros((len(names), 256), np.uint64), np.zeros(256, np.uint64), most_sends, one_in)
+    return Symmetry(names, np.zeros((len(names), 256), np.uint64), np.zeros(256, np.uint64), max_sends, one_in)
 
 
-def with_room(symmetry: Symmetry, events: int) -> Symmetry:
+def reserve_symmetry(symmetry: Symmetry, events: int) -> Symmetry:
     """Return the tables with capacity for the hashes of `events` events."""
     old = symmetry.codes
     if len(symmetry.names) == 0 or events <= old.shape[1]:
@@ -66,7 +66,7 @@ def with_room(symmetry: Symmetry, events: int) -> Symmetry:
 
 
 @kernel
-def renamed_set(bits, renaming):
+def permute_set(bits, renaming):
     """Return a destination set, as bits, with its members permuted."""
     result = np.uint64(0)
     for process in range(len(renaming)):
@@ -76,7 +76,7 @@ def renamed_set(bits, renaming):
 
 
 @kernel
-def code_of_messages(words, processes, per_process, renaming, salt):
+def hash_messages(words, processes, per_process, renaming, salt):
     """Hash a set of messages under a permutation, independently of their order."""
     total = np.uint64(0)
     for process in range(processes):
@@ -88,29 +88,29 @@ def code_of_messages(words, processes, per_process, renaming, salt):
 
 
 @kernel
-def code_of_event(pasts, sends, dest_bits, per_process, codes, which, renaming, event):
+def hash_event(pasts, sends, dest_bits, per_process, codes, which, renaming, event):
     """Hash an event under a permutation, from the hashes of the events that its abstracted past knows."""
     past = sends.past[event]
-    code = mix(mix(np.uint64(21), renaming[sends.sender[event]]), renamed_set(dest_bits[sends.dests[event]], renaming))
-    earlier = earlier_of(pasts, sends, event)
+    code = mix(mix(np.uint64(21), renaming[sends.sender[event]]), permute_set(dest_bits[sends.dests[event]], renaming))
+    earlier = previous_send(pasts, sends, event)
     code = mix(code, codes[which, earlier] if earlier > 0 else np.uint64(0))
     if sends.weight[0] == LIGHT:
         return code
     processes = len(renaming)
-    code = mix(code, code_of_messages(pasts.own[past], processes, per_process, renaming, np.uint64(22)))
+    code = mix(code, hash_messages(pasts.own[past], processes, per_process, renaming, np.uint64(22)))
     for process in range(processes):
         if sends.weight[0] == FULL:
             newest = pasts.newest[past, process]
             if newest > 0 and process != sends.sender[event]:
                 code += mix(mix(np.uint64(23), renaming[process]), codes[which, newest])
         elif (dest_bits[sends.dests[event]] >> np.uint64(process)) & np.uint64(1) != np.uint64(0):
-            known = code_of_messages(pasts.known[past, process], processes, per_process, renaming, np.uint64(24))
+            known = hash_messages(pasts.known[past, process], processes, per_process, renaming, np.uint64(24))
             code += mix(mix(np.uint64(25), renaming[process]), known)
     return mix(np.uint64(26), code)
 
 
 @kernel
-def code_events(pasts, sends, dest_bits, per_process, symmetry, begin, end):
+def hash_events(pasts, sends, dest_bits, per_process, symmetry, begin, end):
     """Store the hashes, under all permutations, of the representatives among the events `begin` to `end - 1`."""
     names, codes = symmetry.names, symmetry.codes
     if len(names) == 0:
@@ -119,7 +119,7 @@ def code_events(pasts, sends, dest_bits, per_process, symmetry, begin, end):
         if sends.known_as[event] == event:
             alike = np.uint64(0)
             for which in range(len(names)):
-                codes[which, event] = code_of_event(
+                codes[which, event] = hash_event(
                     pasts, sends, dest_bits, per_process, codes, which, names[which], event
                 )
                 alike += mix(np.uint64(30), codes[which, event])
@@ -127,7 +127,7 @@ def code_events(pasts, sends, dest_bits, per_process, symmetry, begin, end):
 
 
 @kernel
-def code_of_frontier(codes, which, renaming, owner, newest):
+def hash_frontier(codes, which, renaming, owner, newest):
     """Hash a frontier under a permutation."""
     code = mix(np.uint64(27), renaming[owner])
     for process in range(len(newest)):
@@ -137,7 +137,7 @@ def code_of_frontier(codes, which, renaming, owner, newest):
 
 
 @kernel
-def rank_of_frontier(sends, renaming, owner, newest):
+def rank_frontier(sends, renaming, owner, newest):
     """Return the rank of a permuted frontier; an orbit's representative has the smallest.
 
     Ranks compare the owner's image first, then the number of known sends of each other process, larger ones first.
@@ -151,26 +151,26 @@ def rank_of_frontier(sends, renaming, owner, newest):
 
 
 @kernel
-def stands_for_orbit(symmetry, sends, owner, newest):
+def is_representative(symmetry, sends, owner, newest):
     """Return whether no permutation of a frontier has a smaller rank, or equal rank and a smaller hash."""
     codes, names = symmetry.codes, symmetry.names
     if len(names) == 0:
         return True
     if owner != 0:
         return False
-    rank = rank_of_frontier(sends, names[0], owner, newest)
-    own = code_of_frontier(codes, 0, names[0], owner, newest)
+    rank = rank_frontier(sends, names[0], owner, newest)
+    own = hash_frontier(codes, 0, names[0], owner, newest)
     for which in range(1, len(names)):
-        other = rank_of_frontier(sends, names[which], owner, newest)
+        other = rank_frontier(sends, names[which], owner, newest)
         if other < rank:
             return False
-        if other == rank and code_of_frontier(codes, which, names[which], owner, newest) < own:
+        if other == rank and hash_frontier(codes, which, names[which], owner, newest) < own:
             return False
     return True
 
 
 @kernel
-def code_alike(symmetry, owner, newest):
+def hash_orbit(symmetry, owner, newest):
     """Return a hash of a frontier that is the same for all members of its orbit."""
     code = mix(np.uint64(31), symmetry.alike[newest[owner]])
     for process in range(len(newest)):
@@ -179,13 +179,13 @@ def code_alike(symmetry, owner, newest):
 
 
 @kernel
-def is_compared(symmetry, owner, newest):
+def is_in_sample(symmetry, owner, newest):
     """Return whether this frontier's orbit stays unreduced for the symmetry test."""
-    return symmetry.one_in > 0 and code_alike(symmetry, owner, newest) % np.uint64(symmetry.one_in) == np.uint64(0)
+    return symmetry.one_in > 0 and hash_orbit(symmetry, owner, newest) % np.uint64(symmetry.one_in) == np.uint64(0)
 
 
 @kernel
-def is_left_out(symmetry, frontiers, frontier, other, event, sends, room):
+def is_pruned(symmetry, frontiers, frontier, other, event, sends, scratch):
     """Return whether symmetry reduction drops the result when `frontier` receives `event`, sent from `other`.
 
     It does if the new frontier knows all sends, is no representative and is not needed for the symmetry test. `scratch`
@@ -194,33 +194,33 @@ def is_left_out(symmetry, frontiers, frontier, other, event, sends, room):
     if len(symmetry.names) == 0:
         return False
     total = 0
-    for process in range(len(room)):
+    for process in range(len(scratch)):
         mine, theirs = frontiers.newest[frontier, process], frontiers.newest[other, process]
         if process == sends.sender[event]:
             theirs = sends.known_as[event]
-        room[process] = theirs if sends.number[theirs] > sends.number[mine] else mine
-        total += sends.number[room[process]]
+        scratch[process] = theirs if sends.number[theirs] > sends.number[mine] else mine
+        total += sends.number[scratch[process]]
     owner = frontiers.owner[frontier]
     return (
         total == symmetry.most_sends
-        and not stands_for_orbit(symmetry, sends, owner, room)
-        and not is_compared(symmetry, owner, room)
+        and not is_representative(symmetry, sends, owner, scratch)
+        and not is_in_sample(symmetry, owner, scratch)
     )
 
 
 @kernel
-def size_of_orbit(symmetry, owner, newest):
+def orbit_size(symmetry, owner, newest):
     """Return the number of frontiers in this frontier's orbit, itself included."""
     names, codes = symmetry.names, symmetry.codes
     same = 0
-    own = code_of_frontier(codes, 0, names[0], owner, newest)
+    own = hash_frontier(codes, 0, names[0], owner, newest)
     for which in range(len(names)):
-        same += code_of_frontier(codes, which, names[which], owner, newest) == own
+        same += hash_frontier(codes, which, names[which], owner, newest) == own
     return len(names) // same
 
 
 @kernel
-def number_stood_for(symmetry, frontiers, places, pasts, locals, end, counts):
+def count_represented(symmetry, frontiers, entries, pasts, locals, end, counts):
     """Return how many local states the first `end` ones represent, all permutations included.
 
     Also writes one checksum for each permutation into `counts`. The checksums are equal if the unreduced frontiers,
@@ -229,10 +229,10 @@ def number_stood_for(symmetry, frontiers, places, pasts, locals, end, counts):
     names, codes = symmetry.names, symmetry.codes
     total = 0
     for local in range(end):
-        if places.frontier[local] == COMPLETE:
+        if entries.frontier[local] == SATURATED:
             past = locals.past[local]
-            total += size_of_orbit(symmetry, pasts.owner[past], pasts.newest[past])
-        elif places.frontier[local] > 0:
+            total += orbit_size(symmetry, pasts.owner[past], pasts.newest[past])
+        elif entries.frontier[local] > 0:
             total += 1
     for frontier in range(1, frontiers.size[0]):
         here = 0
@@ -241,8 +241,8 @@ def number_stood_for(symmetry, frontiers, places, pasts, locals, end, counts):
         while local > 0:
             here += 1
             verdicts |= locals.flags[local - 1]
-            local = places.rest[local - 1]
+            local = entries.rest[local - 1]
         for which in range(len(names)):
-            code = code_of_frontier(codes, which, names[which], frontiers.owner[frontier], frontiers.newest[frontier])
+            code = hash_frontier(codes, which, names[which], frontiers.owner[frontier], frontiers.newest[frontier])
             counts[which] += mix(mix(mix(np.uint64(29), code), here), verdicts)
     return total

@@ -13,15 +13,15 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ..engine.arrays import Array, new_table
+from ..engine.arrays import Array, new_hash_index
 
-Script = tuple[tuple[frozenset[int], ...], ...]
+SendScript = tuple[tuple[frozenset[int], ...], ...]
 """For each process, the destinations of its messages in the order of their sends."""
 
-COMPLETE = -1
+SATURATED = -1
 """Stored instead of the frontier for a local state that knows as many sends as the bound allows."""
 
-COMPARED = -2
+CHECK_ONLY = -2
 """Like `SATURATED`, for a local state that is retained only for the symmetry test (see `symmetry`)."""
 
 
@@ -48,7 +48,7 @@ class Cells(NamedTuple):
     size: Array
 
 
-class LocalPlaces(NamedTuple):
+class LocalEntries(NamedTuple):
     """The index entry of each local state.
 
     `frontier` is its frontier, SATURATED, CHECK_ONLY, or 0 if symmetry drops it. `origin` is the frontier before the
@@ -63,7 +63,7 @@ class LocalPlaces(NamedTuple):
     size: Array
 
 
-class PacketPlaces(NamedTuple):
+class PacketEntries(NamedTuple):
     """Each packet's successor in three lists: same frontier and destination, same event, and late packets."""
 
     rest_sent: Array
@@ -72,7 +72,7 @@ class PacketPlaces(NamedTuple):
     size: Array
 
 
-class EventPlaces(NamedTuple):
+class EventEntries(NamedTuple):
     """The index entry of each send event: the sender's `previous` send, and the list of its `packets`.
 
     A representative also lists the events that it represents (`alike`, linked by `rest_alike`), the frontiers that know
@@ -89,7 +89,7 @@ class EventPlaces(NamedTuple):
     size: Array
 
 
-class Buffer(NamedTuple):
+class PairBuffer(NamedTuple):
     """(Local state, packet) pairs whose receipts are still to be computed."""
 
     pairs: Array
@@ -101,17 +101,17 @@ class Index(NamedTuple):
 
     frontiers: Frontiers
     cells: Cells
-    locals: LocalPlaces
-    packets: PacketPlaces
-    events: EventPlaces
+    locals: LocalEntries
+    packets: PacketEntries
+    events: EventEntries
 
 
 def new_index(processes: int) -> Index:
     """Return an empty index."""
-    room = 256
+    capacity = 256
 
     def ints(*shape: int) -> Array:
-        return np.zeros((room, *shape), np.int32)
+        return np.zeros((capacity, *shape), np.int32)
 
     def size(start: int) -> Array:
         return np.array([start], np.int64)
@@ -119,11 +119,11 @@ def new_index(processes: int) -> Index:
     n = processes
     return Index(
         Frontiers(
-            ints(), ints(n), ints(), ints(), ints(n), ints(), ints(), np.zeros(room, np.uint64), new_table(room),
+            ints(), ints(n), ints(), ints(), ints(n), ints(), ints(), np.zeros(capacity, np.uint64), new_hash_index(capacity),
             size(1),
         ),
         Cells(ints(), ints(), size(1)),
-        LocalPlaces(ints(), ints(), ints(), ints(), size(0)),
-        PacketPlaces(ints(), ints(), ints(), size(0)),
-        EventPlaces(ints(), ints(), ints(), ints(), ints(), ints(), ints(n), size(0)),
+        LocalEntries(ints(), ints(), ints(), ints(), size(0)),
+        PacketEntries(ints(), ints(), ints(), size(0)),
+        EventEntries(ints(), ints(), ints(), ints(), ints(), ints(), ints(n), size(0)),
     )  # fmt: skip

@@ -20,14 +20,22 @@ from precede.models.wrapped import WRAPPERS, wrapped
 
 from ..bounds import CHANNELS, DESTS
 from ..errors import SpecificationError, UsageError
-from ..programs.model import NAME, Program
-from .labels import Labels, instrument
+from ..programs.model import PROGRAM_MODEL_NAME, Program
+from .labels import ModuleLabels, instrument
 from .readings import select_readings
 from .settings import select_settings
-from .user_code import execute, listed, one_line, one_thread, prints_to_stderr, raise_if_stop, run_file
+from .user_code import (
+    execute_module,
+    format_exception,
+    format_names,
+    raise_if_stop,
+    redirect_stdout_to_stderr,
+    run_file,
+    user_code_lock,
+)
 
-TEXTS = ("title", "source", "assumes", "size")
-CALLS = {"start": ("me", "processes"), "send": ("state", "message"), "receive": ("state", "packet")}
+STRING_ATTRIBUTES = ("title", "source", "assumes", "size")
+REQUIRED_METHODS = {"start": ("me", "processes"), "send": ("state", "message"), "receive": ("state", "packet")}
 
 
 @dataclass(frozen=True)
@@ -40,7 +48,7 @@ class LoadedModel:
     built_in: bool
     settings: dict[str, Any] = field(default_factory=dict)
     """The parameters that were set, name -> value."""
-    labels: Labels | None = field(default=None, compare=False, repr=False)
+    labels: ModuleLabels | None = field(default=None, compare=False, repr=False)
     """The labelled statements of the model's module; None where there is no source."""
 
 
@@ -56,26 +64,26 @@ def load_model(
     if isinstance(spec, Program):
         if readings or settings:
             raise UsageError("--reading and --set are for models: a program takes its options in its own command")
-        return LoadedModel(NAME, spec, {}, built_in=False)
+        return LoadedModel(PROGRAM_MODEL_NAME, spec, {}, built_in=False)
     spec = str(spec) if isinstance(spec, Path) else spec
     if not isinstance(spec, str):
-        return _given(spec, readings, settings)
+        return _load_class_or_instance(spec, readings, settings)
     base, _, wrapper = spec.partition("@")
     built_in = base in CATALOG and (not wrapper or wrapper in WRAPPERS)
     if built_in:
-        module, labels = _counted_copy(sys.modules[CATALOG[base].__module__])
+        module, labels = _instrument_module(sys.modules[CATALOG[base].__module__])
         cls: type[Model] = getattr(module, CATALOG[base].__name__)
     elif ":" in spec or spec.endswith(".py"):
         path, _, class_name = spec.rpartition(":") if ":" in spec else (spec, "", "")
         file = run_file(Path(path))
-        cls, labels = _model_class(file.module, path, class_name), file.labels
+        cls, labels = _find_model_class(file.module, path, class_name), file.labels
     elif base in CATALOG:
         raise UsageError(f"no wrapper is called {wrapper!r}: after {base}@ may follow {', '.join(WRAPPERS)}")
     else:
-        raise UsageError(_unknown_model(spec))
+        raise UsageError(_unknown_model_message(spec))
     letters = select_readings(spec, cls, readings)
     values = select_settings(spec, cls, settings)
-    model = _instance(cls, letters, values)
+    model = _instantiate(cls, letters, values)
     if built_in and wrapper:
         if not model.direct or model.semantic:
             raise UsageError(f"{spec}: only a direct model with causal order can be wrapped, and {base} is not one")
@@ -87,13 +95,15 @@ def load_model(
     return LoadedModel(spec, model, letters, built_in, values, labels)
 
 
-def _given(model: type[Model] | Model, readings: Sequence[str], settings: Sequence[str]) -> LoadedModel:
+def _load_class_or_instance(
+    model: type[Model] | Model, readings: Sequence[str], settings: Sequence[str]
+) -> LoadedModel:
     cls = model if isinstance(model, type) else type(model)
     if not issubclass(cls, Model):
         raise UsageError(
             f"{cls.__name__} is not a subclass of precede.models.Model: write `class {cls.__name__}(Model)`"
         )
-    name = _name_of(cls)
+    name = _class_spec(cls)
     _check_class(cls, name)
     if not isinstance(model, type):
         if readings or settings:
@@ -103,53 +113,53 @@ def _given(model: type[Model] | Model, readings: Sequence[str], settings: Sequen
         letters = {reading_id: getattr(model, f.name) for reading_id, (f, _) in cls.readings().items()}
         return LoadedModel(name, model, letters, built_in=False)
     letters, values = select_readings(name, cls, readings), select_settings(name, cls, settings)
-    return LoadedModel(name, _instance(cls, letters, values), letters, built_in=False, settings=values)
+    return LoadedModel(name, _instantiate(cls, letters, values), letters, built_in=False, settings=values)
 
 
-def _name_of(cls: type[Model]) -> str:
+def _class_spec(cls: type[Model]) -> str:
     """Return "path/to/file.py:Class" for a class, or only its name if it cannot be loaded from a file."""
     file = getattr(sys.modules.get(cls.__module__), "__file__", None)
     return f"{file}:{cls.__name__}" if file and cls.__qualname__ == cls.__name__ else cls.__name__
 
 
-def _unknown_model(spec: str) -> str:
+def _unknown_model_message(spec: str) -> str:
     near = get_close_matches(spec.lower(), CATALOG, 1, 0.5)
     hint = f"did you mean {near[0]}?" if near else f"choose one of {', '.join(CATALOG)}."
     return f"no model is called {spec!r}: {hint} A model of your own is given as path/to/file.py:Class"
 
 
-_counted: dict[tuple[str, str], tuple[ModuleType, Labels]] = {}
+_instrumented_modules: dict[tuple[str, str], tuple[ModuleType, ModuleLabels]] = {}
 """The cache of instrumented modules, by module name and source."""
 
 
-def _counted_copy(origin: ModuleType) -> tuple[ModuleType, Labels | None]:
+def _instrument_module(origin: ModuleType) -> tuple[ModuleType, ModuleLabels | None]:
     """Return a cached copy of a built-in module with label coverage; the module itself if it has no source."""
-    with one_thread:
+    with user_code_lock:
         try:
             source = inspect.getsource(origin)
         except OSError:
             return origin, None
         key = origin.__name__, source
-        if key not in _counted:
+        if key not in _instrumented_modules:
             code, labels = instrument(source, origin.__file__ or origin.__name__)
             name = f"{origin.__name__}__counted"
-            _counted[key] = execute(code, labels, name, origin.__file__, origin.__package__), labels
-        return _counted[key]
+            _instrumented_modules[key] = execute_module(code, labels, name, origin.__file__, origin.__package__), labels
+        return _instrumented_modules[key]
 
 
-def _model_class(module: ModuleType, path: str, name: str) -> type[Model]:
+def _find_model_class(module: ModuleType, path: str, name: str) -> type[Model]:
     classes = [n for n, v in vars(module).items() if isinstance(v, type) and v.__module__ == module.__name__]
     models = [n for n in classes if issubclass(getattr(module, n), Model)]
     if not name:
         if len(models) == 1:
             raise UsageError(f"{path}: which class? Give {path}:{models[0]}")
-        choice = f"one of {listed(models)}" if models else "a subclass of precede.models.Model"
+        choice = f"one of {format_names(models)}" if models else "a subclass of precede.models.Model"
         raise UsageError(f"{path}: which class? Give {path}:Class, where Class is {choice}")
     cls = getattr(module, name, None)
     if cls is None:
         near = get_close_matches(name, models or classes, 1, 0.5)
         hint = f" Did you mean {near[0]}?" if near else ""
-        raise UsageError(f"{path} has no class {name!r}; its classes: {listed(models or classes)}.{hint}")
+        raise UsageError(f"{path} has no class {name!r}; its classes: {format_names(models or classes)}.{hint}")
     if not isinstance(cls, type) or not issubclass(cls, Model):
         raise SpecificationError(
             f"{path}: {name} is not a subclass of precede.models.Model: write `class {name}(Model)`"
@@ -165,7 +175,7 @@ def _check_class(cls: type[Model], path: str) -> None:
         raise SpecificationError(
             f"{path}: {cls.__name__}.{undecorated[0]} is a field: put @dataclass(frozen=True) above the class"
         )
-    for name in TEXTS:
+    for name in STRING_ATTRIBUTES:
         if not isinstance(getattr(cls, name), str):
             raise SpecificationError(f"{path}: {cls.__name__}.{name} is {getattr(cls, name)!r}: give a string")
     if cls.load not in DESTS:
@@ -174,7 +184,7 @@ def _check_class(cls: type[Model], path: str) -> None:
         raise SpecificationError(
             f"{path}: {cls.__name__}.channel is {cls.channel!r}: give one of {', '.join(CHANNELS)}"
         )
-    for method, parameters in CALLS.items():
+    for method, parameters in REQUIRED_METHODS.items():
         function = getattr(cls, method)
         wanted = f"def {method}(self, {', '.join(parameters)})"
         if function is getattr(Model, method):
@@ -191,16 +201,16 @@ def _check_class(cls: type[Model], path: str) -> None:
             raise SpecificationError(f"{path}: {cls.__name__}.{method} is async: write a plain `{wanted}`")
 
 
-def _instance(cls: type[Model], letters: dict[str, str], values: dict[str, Any]) -> Model:
+def _instantiate(cls: type[Model], letters: dict[str, str], values: dict[str, Any]) -> Model:
     chosen = values | {f.name: letters[reading_id] for reading_id, (f, _) in cls.readings().items()}
     try:
-        with prints_to_stderr():
+        with redirect_stdout_to_stderr():
             model = cls(**chosen)
             hash(model)
     except BaseException as error:
         raise_if_stop(error)
         names = ", ".join(f.name for f in fields(cls) if f.init)
         raise SpecificationError(
-            f"{cls.__name__} cannot be made: {one_line(error)}; give its fields ({names}) hashable defaults"
+            f"{cls.__name__} cannot be made: {format_exception(error)}; give its fields ({names}) hashable defaults"
         ) from None
     return model

@@ -24,8 +24,8 @@ LABEL = re.compile(r"[A-Za-z]{1,12}\(?\d+[a-z]?\)?( [\w ]{1,40})?")
 
 MUTABLE = frozenset({dict, set, list, bytearray})
 
-BEFORE = "{old} = {name}.copy() if __type__({name}) in __mutable__ else {name}"
-AFTER = """
+BEFORE_TEMPLATE = "{old} = {name}.copy() if __type__({name}) in __mutable__ else {name}"
+AFTER_TEMPLATE = """
 try:
     if {name} is not {old} and {old} != {name}: __marks__[{mark}] = 1
 except __error__:
@@ -35,7 +35,7 @@ except __error__:
 
 
 @dataclass
-class Statement:
+class LabelledStatement:
     """A labelled statement in the class `owner`. `fired`, `changed` and `waited` are indices into the marks."""
 
     label: str
@@ -47,10 +47,10 @@ class Statement:
 
 
 @dataclass
-class Labels:
+class ModuleLabels:
     """The labelled statements of one module, and the array of marks that they set."""
 
-    statements: list[Statement] = field(default_factory=list)
+    statements: list[LabelledStatement] = field(default_factory=list)
     marks: bytearray = field(default_factory=bytearray)
 
     def namespace(self) -> dict[str, Any]:
@@ -63,39 +63,39 @@ class Labels:
         `calls` gives the number of calls for each combination of marks. Statements with the same label (the branches of
         a reading) count as one: a call that ran any of them is one call.
         """
-        places: dict[str, tuple[list[int], list[int], list[int]]] = {}
+        indices: dict[str, tuple[list[int], list[int], list[int]]] = {}
         for s in sorted(self.statements, key=lambda s: s.line):
             if s.owner is None or s.owner in owners:
-                kinds = places.setdefault(s.label, ([], [], []))
-                for kind, place in zip(kinds, (s.fired, s.changed, s.waited), strict=True):
-                    kind.extend([] if place is None else [place])
+                kinds = indices.setdefault(s.label, ([], [], []))
+                for kind, index in zip(kinds, (s.fired, s.changed, s.waited), strict=True):
+                    kind.extend([] if index is None else [index])
 
         def total(marks: list[int]) -> int:
             return sum(n for left, n in calls.items() if any(left[mark] for mark in marks))
 
         return tuple(
             LabelCount(label, total(fired), total(changed) if changed else None, total(waited) if waited else None)
-            for label, (fired, changed, waited) in places.items()
+            for label, (fired, changed, waited) in indices.items()
         )
 
 
-def instrument(source: str, filename: str) -> tuple[CodeType, Labels]:
+def instrument(source: str, filename: str) -> tuple[CodeType, ModuleLabels]:
     """Compile the module `source` with marks for its labelled statements. Raises SyntaxError as `compile` does."""
-    code, labels = _instrumented(source, filename)
+    code, labels = _instrument_cached(source, filename)
     return code, replace(labels, marks=bytearray(labels.marks))
 
 
 @cache
-def _instrumented(source: str, filename: str) -> tuple[CodeType, Labels]:
+def _instrument_cached(source: str, filename: str) -> tuple[CodeType, ModuleLabels]:
     """The cached part of `instrument`. Callers must copy the marks before using them."""
     tree = ast.parse(source, filename)
-    labels = Labels()
-    _Marker(_label_comments(source), labels).mark_body(tree.body, owner=None, inside=False)
+    labels = ModuleLabels()
+    _Instrumenter(_find_labels(source), labels).instrument_body(tree.body, owner=None, in_function=False)
     ast.fix_missing_locations(tree)
     return compile(tree, filename, "exec", dont_inherit=True), labels
 
 
-def _label_comments(source: str) -> dict[int, str]:
+def _find_labels(source: str) -> dict[int, str]:
     """Return the labels in trailing comments, by line number."""
     found = {}
     for token in tokenize.generate_tokens(io.StringIO(source).readline):
@@ -106,53 +106,53 @@ def _label_comments(source: str) -> dict[int, str]:
     return found
 
 
-class _Marker:
+class _Instrumenter:
     """Inserts the code that sets marks into a syntax tree."""
 
-    def __init__(self, comments: dict[int, str], labels: Labels) -> None:
+    def __init__(self, comments: dict[int, str], labels: ModuleLabels) -> None:
         self.comments = comments
         self.labels = labels
 
-    def mark_body(self, body: list[ast.stmt], owner: str | None, inside: bool) -> None:
+    def instrument_body(self, body: list[ast.stmt], owner: str | None, in_function: bool) -> None:
         """Instrument the statements of `body` recursively. Labels count only if `in_function`."""
         marked: list[ast.stmt] = []
         for statement in body:
-            label = self._take_label(statement) if inside else None
-            for inner, is_function in _bodies(statement):
+            label = self._take_label(statement) if in_function else None
+            for inner, is_function in _child_blocks(statement):
                 name = statement.name if isinstance(statement, ast.ClassDef) and owner is None else owner
-                self.mark_body(inner, name, inside or is_function)
-            marked.extend([statement] if label is None else self._marked(statement, label, owner))
+                self.instrument_body(inner, name, in_function or is_function)
+            marked.extend([statement] if label is None else self._instrument_statement(statement, label, owner))
         body[:] = marked
 
     def _take_label(self, statement: ast.stmt) -> str | None:
-        lines = list(_own_lines(statement))
-        wait = _wait_of(statement)
+        lines = list(_header_lines(statement))
+        wait = _find_wait_return(statement)
         if wait is not None:
             lines.append(wait.lineno)
         return next((self.comments.pop(line) for line in lines if line in self.comments), None)
 
-    def _place(self) -> int:
+    def _allocate_mark(self) -> int:
         self.labels.marks.append(0)
         return len(self.labels.marks) - 1
 
-    def _marked(self, statement: ast.stmt, label: str, owner: str | None) -> list[ast.stmt]:
-        entry = Statement(label, statement.lineno, owner, self._place())
+    def _instrument_statement(self, statement: ast.stmt, label: str, owner: str | None) -> list[ast.stmt]:
+        entry = LabelledStatement(label, statement.lineno, owner, self._allocate_mark())
         self.labels.statements.append(entry)
-        result = [*_code(f"__marks__[{entry.fired}] = 1", statement), statement]
-        if isinstance(statement, ast.If) and _wait_of(statement):
-            entry.waited = self._place()
-            statement.body[:0] = _code(f"__marks__[{entry.waited}] = 1", statement)
-        rewritten = _rewritten(statement)
+        result = [*_parse_at(f"__marks__[{entry.fired}] = 1", statement), statement]
+        if isinstance(statement, ast.If) and _find_wait_return(statement):
+            entry.waited = self._allocate_mark()
+            statement.body[:0] = _parse_at(f"__marks__[{entry.waited}] = 1", statement)
+        rewritten = _updated_names(statement)
         if rewritten:
-            entry.changed = self._place()
+            entry.changed = self._allocate_mark()
             for number, name in enumerate(rewritten):
                 old = f"__old{number}__"
-                result[1:1] = _code(BEFORE.format(old=old, name=name), statement)
-                result.extend(_code(AFTER.format(old=old, name=name, mark=entry.changed), statement))
+                result[1:1] = _parse_at(BEFORE_TEMPLATE.format(old=old, name=name), statement)
+                result.extend(_parse_at(AFTER_TEMPLATE.format(old=old, name=name, mark=entry.changed), statement))
         return result
 
 
-def _bodies(statement: ast.stmt) -> Iterator[tuple[list[ast.stmt], bool]]:
+def _child_blocks(statement: ast.stmt) -> Iterator[tuple[list[ast.stmt], bool]]:
     """Yield each block directly inside a statement, and whether it is a function body."""
     is_function = isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef)
     for name in ("body", "orelse", "finalbody"):
@@ -162,16 +162,16 @@ def _bodies(statement: ast.stmt) -> Iterator[tuple[list[ast.stmt], bool]]:
         yield part.body, False
 
 
-def _own_lines(statement: ast.stmt) -> range:
+def _header_lines(statement: ast.stmt) -> range:
     """Return the line numbers of a statement, without those of its nested blocks."""
     last = statement.end_lineno or statement.lineno
-    inner = [body[0].lineno for body, _ in _bodies(statement)]
+    inner = [body[0].lineno for body, _ in _child_blocks(statement)]
     if inner:
         last = max(statement.lineno, min(inner) - 1)
     return range(statement.lineno, last + 1)
 
 
-def _wait_of(statement: ast.stmt) -> ast.Return | None:
+def _find_wait_return(statement: ast.stmt) -> ast.Return | None:
     """Return the `return None` (or empty tuple or list) of an `if` that does nothing else; otherwise None."""
     if not isinstance(statement, ast.If) or statement.orelse or len(statement.body) != 1:
         return None
@@ -183,7 +183,7 @@ def _wait_of(statement: ast.stmt) -> ast.Return | None:
     return only if nothing or (isinstance(value, ast.Tuple | ast.List) and not value.elts) else None
 
 
-def _rewritten(statement: ast.stmt) -> list[str]:
+def _updated_names(statement: ast.stmt) -> list[str]:
     """Return the names that a statement both reads and assigns."""
     if isinstance(statement, ast.AugAssign):
         return [statement.target.id] if isinstance(statement.target, ast.Name) else []
@@ -191,11 +191,11 @@ def _rewritten(statement: ast.stmt) -> list[str]:
         return []
     targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
     assigned = [n.id for t in targets for n in ast.walk(t) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)]
-    read = _read(statement.value)
+    read = _names_read(statement.value)
     return [name for name in dict.fromkeys(assigned) if name in read]
 
 
-def _read(expression: ast.expr) -> set[str]:
+def _names_read(expression: ast.expr) -> set[str]:
     """Return the variables of the enclosing function that an expression reads, ignoring its inner scopes."""
     nodes = list(ast.walk(expression))
     bound = {n.id for n in nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)}
@@ -203,7 +203,7 @@ def _read(expression: ast.expr) -> set[str]:
     return {n.id for n in nodes if isinstance(n, ast.Name)} - bound - lambdas
 
 
-def _code(text: str, where: ast.stmt) -> list[ast.stmt]:
+def _parse_at(text: str, where: ast.stmt) -> list[ast.stmt]:
     """Parse `text` into statements that have the source location of `where`."""
     statements = ast.parse(text).body
     for statement in statements:

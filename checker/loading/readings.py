@@ -15,7 +15,7 @@ from precede.models.catalog import CATALOG
 from ..errors import SpecificationError, UnknownReading, UsageError
 from ..progress import join_with_and
 
-FORM = re.compile(r"([A-Za-z]+-\d+)([A-Za-z]*)")
+READING_PATTERN = re.compile(r"([A-Za-z]+-\d+)([A-Za-z]*)")
 
 
 def select_readings(name: str, model: type[Model], chosen: Sequence[str]) -> dict[str, str]:
@@ -28,24 +28,26 @@ def select_readings(name: str, model: type[Model], chosen: Sequence[str]) -> dic
                 f"({', '.join(reading.variants)})"
             )
         letters[reading_id] = field.default
-    given: dict[str, str] = {}
+    overrides: dict[str, str] = {}
     for text in chosen:
-        reading_id, letter = _parse(name, model, text)
-        if given.setdefault(reading_id, letter) != letter:
-            raise UsageError(f"--reading {text}: {reading_id} is already {given[reading_id]}; choose one variant")
-    return letters | given
+        reading_id, letter = _parse_reading(name, model, text)
+        if overrides.setdefault(reading_id, letter) != letter:
+            raise UsageError(f"--reading {text}: {reading_id} is already {overrides[reading_id]}; choose one variant")
+    return letters | overrides
 
 
-def _parse(name: str, model: type[Model], text: str) -> tuple[str, str]:
+def _parse_reading(name: str, model: type[Model], text: str) -> tuple[str, str]:
     readings = {reading_id: reading for reading_id, (_, reading) in model.readings().items()}
     for reading_id, reading in readings.items():
         prefix, letter = text[: len(reading_id)], text[len(reading_id) :]
         variant = next((v for v in reading.variants if v.lower() == letter.lower()), None)
         if prefix.upper() == reading_id.upper() and variant is not None:
             return reading_id, variant
-    form = FORM.fullmatch(text)
+    form = READING_PATTERN.fullmatch(text)
     if not form:
-        raise UsageError(f"--reading {text}: write the id and the letter, such as {_example(readings) or 'J-3a'}")
+        raise UsageError(
+            f"--reading {text}: write the id and the letter, such as {_example_reading(readings) or 'J-3a'}"
+        )
     wanted = form[1].upper()
     own = [reading for reading in readings.values() if reading.id.upper() in (wanted, text.upper())]
     if own:
@@ -62,5 +64,5 @@ def _parse(name: str, model: type[Model], text: str) -> tuple[str, str]:
     raise UnknownReading(f"--reading {text}: there is no reading {wanted}: {hint}", wanted)
 
 
-def _example(readings: dict[str, Reading]) -> str:
+def _example_reading(readings: dict[str, Reading]) -> str:
     return next((f"{reading.id}{letter}" for reading in readings.values() for letter in reading.variants), "")

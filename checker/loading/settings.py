@@ -11,8 +11,8 @@ from precede.models import Model, Sets
 
 from ..errors import UsageError
 
-NUMBER = re.compile(r"-?\d{1,15}", re.ASCII)
-SETS = re.compile(r"\d{1,4}(,\d{1,4})*(;\d{1,4}(,\d{1,4})*)*", re.ASCII)
+NUMBER_PATTERN = re.compile(r"-?\d{1,15}", re.ASCII)
+SETS_PATTERN = re.compile(r"\d{1,4}(,\d{1,4})*(;\d{1,4}(,\d{1,4})*)*", re.ASCII)
 
 
 def select_settings(name: str, model: type[Model], chosen: Sequence[str]) -> dict[str, Any]:
@@ -32,16 +32,16 @@ def select_settings(name: str, model: type[Model], chosen: Sequence[str]) -> dic
             raise UsageError(f"--set {text}: {f'did you mean {near[0]}?' if near else having}")
         field, _ = parameters[key]
         if isinstance(field.default, int):
-            if not NUMBER.fullmatch(value):
+            if not NUMBER_PATTERN.fullmatch(value):
                 raise UsageError(f"--set {text}: {key} is a whole number, such as {key}={field.default}")
             values[key] = int(value)
         else:
-            values[key] = sets_of(value, f"--set {text}")
+            values[key] = parse_process_sets(value, f"--set {text}")
     return values
 
 
-def sets_of(text: str, option: str) -> Sets:
+def parse_process_sets(text: str, option: str) -> Sets:
     """Parse sets of processes written as "1,2;2,3". Raises UsageError."""
-    if not SETS.fullmatch(text):
+    if not SETS_PATTERN.fullmatch(text):
         raise UsageError(f"{option}: write sets of processes such as 1,2;2,3")
     return tuple(frozenset(map(int, part.split(","))) for part in text.split(";"))

@@ -20,7 +20,7 @@ from typing import Any, TypeVar
 from ..errors import SpecificationError, Stop, UsageError
 from ..hooks import before_first_file
 from ..portable import hold_while_forking
-from .labels import Labels, instrument
+from .labels import ModuleLabels, instrument
 
 
 @dataclass(frozen=True)
@@ -29,22 +29,22 @@ class UserFile:
 
     source: bytes
     module: ModuleType
-    labels: Labels
+    labels: ModuleLabels
 
 
-_files: dict[tuple[Path, bytes], UserFile] = {}
+_loaded_files: dict[tuple[Path, bytes], UserFile] = {}
 """The files executed so far, by path and source.
 
 So a model and a property from one file share its classes, and an edited file becomes a new module.
 """
 
-one_thread = RLock()
+user_code_lock = RLock()
 """Held while user code runs, because the coverage marks and `sys.stdout` are shared by all threads."""
-hold_while_forking(one_thread)
+hold_while_forking(user_code_lock)
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
-_callers: set[CodeType] = set()
+_user_code_callers: set[CodeType] = set()
 """The code objects of the functions that are decorated with `calls_user_code`."""
 
 
@@ -54,22 +54,22 @@ def run_file(path: Path) -> UserFile:
         source = path.read_bytes()
     except OSError as error:
         raise UsageError(f"cannot read {str(path)!r}: {error.strerror}; give path/to/file.py:Name") from None
-    with one_thread:
+    with user_code_lock:
         key = path.resolve(), source
-        if key not in _files:
-            _files[key] = _run(path, source)
-        return _files[key]
+        if key not in _loaded_files:
+            _loaded_files[key] = _execute_file(path, source)
+        return _loaded_files[key]
 
 
-def _run(path: Path, source: bytes) -> UserFile:
+def _execute_file(path: Path, source: bytes) -> UserFile:
     try:
         code, labels = instrument(source.decode("utf-8-sig"), str(path))
     except UnicodeDecodeError as error:
         raise SpecificationError(f"{path} is not a Python file in UTF-8: byte {error.start} is wrong") from None
     except SyntaxError as error:
-        raise SpecificationError(f"{path}, line {error.lineno}: {one_line(error)}") from None
+        raise SpecificationError(f"{path}, line {error.lineno}: {format_exception(error)}") from None
     except (ValueError, RecursionError, MemoryError) as error:
-        raise SpecificationError(f"{path} is not a Python file: {one_line(error)}") from None
+        raise SpecificationError(f"{path} is not a Python file: {format_exception(error)}") from None
     folder = str(path.resolve().parent)
     if folder not in sys.path:
         sys.path.append(folder)
@@ -77,23 +77,25 @@ def _run(path: Path, source: bytes) -> UserFile:
     while before_first_file:
         before_first_file.pop()(path)
     try:
-        module = execute(code, labels, f"precede_user_{path.stem}_{digest}", str(path), None)
+        module = execute_module(code, labels, f"precede_user_{path.stem}_{digest}", str(path), None)
     except BaseException as error:
         raise_if_stop(error)
-        line = line_in(error, str(path))
+        line = error_line(error, str(path))
         advice = "the file must run without errors"
         if "relative import" in str(error):
             advice = "a file is run by itself: write `import name` for a file beside it"
-        raise SpecificationError(f"{path}, line {line}: {one_line(error)}; {advice}") from None
+        raise SpecificationError(f"{path}, line {line}: {format_exception(error)}; {advice}") from None
     return UserFile(source, module, labels)
 
 
-def execute(code: CodeType, labels: Labels, name: str, file: str | None, package: str | None) -> ModuleType:
+def execute_module(
+    code: CodeType, labels: ModuleLabels, name: str, file: str | None, package: str | None
+) -> ModuleType:
     """Run instrumented code as a new module called `name`, with a number appended if that name is taken.
 
     Earlier modules are never replaced, because pickle finds their classes by module name.
     """
-    with prints_to_stderr():
+    with redirect_stdout_to_stderr():
         names = (name if number == 1 else f"{name}_{number}" for number in count(1))
         module = ModuleType(next(free for free in names if free not in sys.modules))
         module.__file__ = file
@@ -123,11 +125,11 @@ _stdout = _ThreadStdout()
 """The only instance. It is never freed, since `print` in another thread may still be using it."""
 
 
-class _Redirected:
+class _StdoutRedirect:
     """Redirects this thread's standard output to standard error. It is minimal: it surrounds millions of calls."""
 
     def __enter__(self) -> None:
-        one_thread.acquire()
+        user_code_lock.acquire()
         self._before, self._thread = sys.stdout, _stdout.thread
         if self._thread is None and self._before is not _stdout:  # type: ignore[comparison-overlap]
             _stdout.stream = self._before
@@ -135,23 +137,23 @@ class _Redirected:
 
     def __exit__(self, *raised: object) -> None:
         _stdout.thread, sys.stdout = self._thread, self._before
-        one_thread.release()
+        user_code_lock.release()
 
 
-def prints_to_stderr() -> AbstractContextManager[None]:
+def redirect_stdout_to_stderr() -> AbstractContextManager[None]:
     """Return a context in which user code prints to standard error: standard output is reserved for the result."""
-    return _Redirected()
+    return _StdoutRedirect()
 
 
 def calls_user_code(function: Function) -> Function:
     """Mark a function as an entry point into user code, so that `find_user_call_frame` finds its frames."""
-    _callers.add(function.__code__)
+    _user_code_callers.add(function.__code__)
     return function
 
 
-def running_call(frame: FrameType | None) -> FrameType | None:
+def find_user_call_frame(frame: FrameType | None) -> FrameType | None:
     """Return the frame of the call into user code that encloses `frame`, or None. The frame identifies the call."""
-    while frame is not None and frame.f_code not in _callers:
+    while frame is not None and frame.f_code not in _user_code_callers:
         frame = frame.f_back
     return frame
 
@@ -166,18 +168,18 @@ def raise_if_stop(error: BaseException) -> None:
         raise error
 
 
-def listed(names: Sequence[str], most: int = 12) -> str:
+def format_names(names: Sequence[str], limit: int = 12) -> str:
     """Join the first `limit` names with commas, for a one-line error message."""
-    return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "") or "none"
+    return ", ".join(names[:limit]) + (f" and {len(names) - limit} more" if len(names) > limit else "") or "none"
 
 
-def line_in(error: BaseException, filename: str) -> int | None:
+def error_line(error: BaseException, filename: str) -> int | None:
     """Return the innermost line of `filename` in the traceback of `error`; None if the file does not occur."""
     frames = traceback.extract_tb(error.__traceback__)
     return next((frame.lineno for frame in reversed(frames) if frame.filename == filename), None)
 
 
-def one_line(error: BaseException) -> str:
+def format_exception(error: BaseException) -> str:
     """Format the type and the message of an exception in one line."""
     text = " ".join(str(error.msg if isinstance(error, SyntaxError) else error).split())
     return f"{type(error).__name__}: {text}" if text else type(error).__name__

@@ -17,14 +17,14 @@ from typing import Any, NamedTuple
 from precede.models import Model, Packet, Signal, State, Step
 
 from ..calls.variables import isolate_caches
-from ..loading.user_code import one_thread
+from ..loading.user_code import user_code_lock
 from ..trace.values import encode
 
 Path = tuple[str | int, ...]
 """A path into an encoded value: field names, and zero-based positions in tuples and sorted sets."""
-NUMBER: Path = ("#number",)
+NUMBER_PATH: Path = ("#number",)
 """The pseudo-path of the message number, which a packet carries outside its control information."""
-MOST_BLOCKERS = 12
+MAX_BLOCKERS = 12
 
 
 class Blocker(NamedTuple):
@@ -34,45 +34,47 @@ class Blocker(NamedTuple):
     stored: Path | None
 
 
-def blockers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
+def find_blockers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
     """Return the causes of the packet's wait in `state`, or [] if no experiment makes the model accept it."""
-    with one_thread, isolate_caches(model):
-        for experiment in (_compared_numbers, _awaited_entries):
+    with user_code_lock, isolate_caches(model):
+        for experiment in (_find_blocking_numbers, _find_blocking_entries):
             with suppress(Exception):  # a model may fail on values that no run produces
                 if found := experiment(model, state, packet):
                     return sorted(found, key=str)
     return []
 
 
-def _takes(model: Any, state: State, packet: Packet | Signal) -> bool:
+def _accepts(model: Any, state: State, packet: Packet | Signal) -> bool:
     steps = model.receive(state, packet) if isinstance(packet, Packet) else model.signal(state, packet)
     return isinstance(steps, Step) or any(True for _ in steps or ())
 
 
-def _compared_numbers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
+def _find_blocking_numbers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
     """Adjust the stored numbers to the packet's demands, one at a time, until the model accepts it."""
     log: list[tuple[Blocker, int]] = []
-    watched = packet._replace(control=_rebuilt(packet.control, lambda n, path: _Watched.of(n, log, path, None, 0)))
+    watched = packet._replace(control=_map_ints(packet.control, lambda n, path: _TracedInt.of(n, log, path, None, 0)))
     if isinstance(watched, Packet):
-        number = _Watched.of(watched.message.number, log, NUMBER, None, 0)
+        number = _TracedInt.of(watched.message.number, log, NUMBER_PATH, None, 0)
         watched = watched._replace(message=watched.message._replace(number=number))
 
-    watched_state = _rebuilt(state, lambda n, path: _Watched.of(n, log, None, path, 1))
+    watched_state = _map_ints(state, lambda n, path: _TracedInt.of(n, log, None, path, 1))
 
-    def takes(gaps: Mapping[Blocker, int]) -> bool:
-        def moved(number: int, path: Path) -> Any:
-            return _Watched.of(number + sum(gap for b, gap in gaps.items() if b.stored == path), log, None, path, 1)
+    def accepts(gaps: Mapping[Blocker, int]) -> bool:
+        def adjust(number: int, path: Path) -> Any:
+            return _TracedInt.of(number + sum(gap for b, gap in gaps.items() if b.stored == path), log, None, path, 1)
 
-        changed = _rebuilt(state, moved) if gaps and not hasattr(state, "_fields") else watched_state
+        changed = _map_ints(state, adjust) if gaps and not hasattr(state, "_fields") else watched_state
         if hasattr(state, "_fields"):  # copy only the fields that change: most states have a large one that does not
             names = {str(blocker.stored[0]) for blocker in gaps if blocker.stored}
-            changed = changed._replace(**{name: _rebuilt(getattr(state, name), moved, path=(name,)) for name in names})
+            changed = changed._replace(
+                **{name: _map_ints(getattr(state, name), adjust, path=(name,)) for name in names}
+            )
         log.clear()
-        return _takes(model, changed, watched)
+        return _accepts(model, changed, watched)
 
     gaps: dict[Blocker, int] = {}
-    for _ in range(MOST_BLOCKERS):
-        if takes(gaps):
+    for _ in range(MAX_BLOCKERS):
+        if accepts(gaps):
             break
         if not log:
             return []
@@ -82,29 +84,29 @@ def _compared_numbers(model: Model, state: State, packet: Packet | Signal) -> li
         return []
     for blocker in list(gaps):
         rest = {other: gap for other, gap in gaps.items() if other != blocker}
-        if rest and takes(rest):
+        if rest and accepts(rest):
             gaps = rest
     return list(gaps)
 
 
-def _awaited_entries(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
+def _find_blocking_entries(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
     """Empty the packet's sets, then restore each entry with which the model still accepts the packet."""
 
-    def takes(dropped: Collection[Path]) -> bool:
-        return _takes(model, state, packet._replace(control=_rebuilt(packet.control, lambda n, _: n, dropped)))
+    def accepts(dropped: Collection[Path]) -> bool:
+        return _accepts(model, state, packet._replace(control=_map_ints(packet.control, lambda n, _: n, dropped)))
 
-    entries = list(_entries(packet.control))
+    entries = list(_set_entries(packet.control))
     dropped = set(entries)
-    if len(entries) > 4 * MOST_BLOCKERS or not takes(dropped):
+    if len(entries) > 4 * MAX_BLOCKERS or not accepts(dropped):
         return []
     for entry in entries:
-        if takes(dropped - {entry}):
+        if accepts(dropped - {entry}):
             dropped.remove(entry)
     return [Blocker(entry, None) for entry in dropped]
 
 
-def _comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
-    def method(self: _Watched, other: Any) -> Any:
+def _logging_comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
+    def method(self: _TracedInt, other: Any) -> Any:
         if not isinstance(other, int):
             return NotImplemented
         difference = self.plus(other, -1)
@@ -117,7 +119,7 @@ def _comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]
     return method
 
 
-class _Watched(int):
+class _TracedInt(int):
     """An int that remembers the carried and stored numbers it came from. `sign` is the stored one's coefficient.
 
     A comparison that involves both logs how much the stored number must grow to make the two sides equal.
@@ -138,7 +140,7 @@ class _Watched(int):
         if not isinstance(other, int):
             return NotImplemented
         carried, stored, sign = self.carried, self.stored, self.sign
-        if isinstance(other, _Watched):
+        if isinstance(other, _TracedInt):
             carried = other.carried if carried is None else carried
             if stored is None:
                 stored, sign = other.stored, factor * other.sign
@@ -149,12 +151,12 @@ class _Watched(int):
 
     __add__ = __radd__ = plus
     __hash__ = int.__hash__
-    __eq__, __ne__ = _comparison(operator.eq), _comparison(operator.ne)
-    __lt__, __le__ = _comparison(operator.lt), _comparison(operator.le)
-    __gt__, __ge__ = _comparison(operator.gt), _comparison(operator.ge)
+    __eq__, __ne__ = _logging_comparison(operator.eq), _logging_comparison(operator.ne)
+    __lt__, __le__ = _logging_comparison(operator.lt), _logging_comparison(operator.le)
+    __gt__, __ge__ = _logging_comparison(operator.gt), _logging_comparison(operator.ge)
 
 
-def _parts(value: Any) -> list[tuple[Any, Any]]:
+def _children(value: Any) -> list[tuple[Any, Any]]:
     """Return the parts of a value, each with its field name or its position in the encoded value."""
     if isinstance(value, tuple):
         return list(zip(getattr(value, "_fields", range(len(value))), value, strict=True))
@@ -170,17 +172,17 @@ def _in_encoded_order(entries: frozenset[Any], _identity: int) -> list[Any]:
     return sorted(entries, key=lambda entry: (encoded.index(encode(entry)), type(entry).__qualname__))
 
 
-def _entries(value: Any, path: Path = ()) -> Iterator[Path]:
+def _set_entries(value: Any, path: Path = ()) -> Iterator[Path]:
     """Yield the paths of the entries of the outermost sets in a value."""
-    for key, part in _parts(value):
-        yield from [(*path, key)] if isinstance(value, frozenset) else _entries(part, (*path, key))
+    for key, part in _children(value):
+        yield from [(*path, key)] if isinstance(value, frozenset) else _set_entries(part, (*path, key))
 
 
-def _rebuilt(value: Any, number: Callable[[int, Path], int], dropped: Collection[Path] = (), path: Path = ()) -> Any:
+def _map_ints(value: Any, number: Callable[[int, Path], int], dropped: Collection[Path] = (), path: Path = ()) -> Any:
     """Return a copy of `value` with `number` applied to every integer and the `dropped` set entries removed."""
     if type(value) is int:
         return number(value, path)
-    parts = {k: _rebuilt(v, number, dropped, (*path, k)) for k, v in _parts(value) if (*path, k) not in dropped}
+    parts = {k: _map_ints(v, number, dropped, (*path, k)) for k, v in _children(value) if (*path, k) not in dropped}
     if isinstance(value, tuple | frozenset):
         return getattr(value, "_make", type(value))(parts.values())
     return replace(value, **parts) if parts else value

@@ -21,32 +21,34 @@ _IMPORT = re.compile(r'^import \{([^}]*)\} from "\./([\w.]+)";\n', re.MULTILINE)
 _EXPORT = re.compile(r"^export (?=(?:async function|function|class|const) (\w+))", re.MULTILINE)
 
 
-def page(documents: Sequence[Mapping[str, Any]], title: str = "precede", main: str = MAIN, asks: str = "'none'") -> str:
+def render_page(
+    documents: Sequence[Mapping[str, Any]], title: str = "precede", main: str = MAIN, asks: str = "'none'"
+) -> str:
     """Return the HTML of the viewer for these documents. `asks` is the policy's connect-src value."""
-    script, style = bundle(main), "".join(map(read_asset, STYLES))
+    script, style = bundle_script(main), "".join(map(read_asset, STYLES))
     policy = (
-        f"default-src 'none'; script-src '{hashed(script)}'; style-src '{hashed(style)}'; img-src data: blob:; "
+        f"default-src 'none'; script-src '{csp_hash(script)}'; style-src '{csp_hash(style)}'; img-src data: blob:; "
         f"connect-src {asks}; base-uri 'none'; form-action 'none'"
     )
-    return document(title, policy, style, [
+    return render_html(title, policy, style, [
         "<noscript>This page steps through a recorded run and needs JavaScript; nothing is loaded from elsewhere. "
         "<code>precede trace show</code> prints the run as text, <code>precede trace draw</code> draws it.</noscript>",
-        f'<script type="application/json" id="data">{embedded(documents)}</script>',
+        f'<script type="application/json" id="data">{embed_json(documents)}</script>',
         f"<script>{script}</script>",
     ])  # fmt: skip
 
 
-def static_page(title: str, body: Iterable[str], main: str | None = None) -> str:
+def render_index_page(title: str, body: Iterable[str], main: str | None = None) -> str:
     """Return the HTML of an index page. `body` is markup; `main` is its script module, if any."""
-    style, script = read_asset("theme.css") + read_asset("gallery.css"), bundle(main) if main else ""
+    style, script = read_asset("theme.css") + read_asset("gallery.css"), bundle_script(main) if main else ""
     policy = (
-        f"default-src 'none'; script-src '{hashed(script)}'; style-src '{hashed(style)}'; img-src data:; "
+        f"default-src 'none'; script-src '{csp_hash(script)}'; style-src '{csp_hash(style)}'; img-src data:; "
         "base-uri 'none'; form-action 'none'"
     )
-    return document(title, policy, style, [*body, f"<script>{script}</script>" if script else ""])
+    return render_html(title, policy, style, [*body, f"<script>{script}</script>" if script else ""])
 
 
-def document(title: str, policy: str, style: str, body: Iterable[str]) -> str:
+def render_html(title: str, policy: str, style: str, body: Iterable[str]) -> str:
     """Return an HTML file with this style and content security policy. `body` is markup; `title` is escaped."""
     return "\n".join([
         "<!DOCTYPE html>",
@@ -68,38 +70,38 @@ def document(title: str, policy: str, style: str, body: Iterable[str]) -> str:
     ])  # fmt: skip
 
 
-def embedded(value: Any) -> str:
+def embed_json(value: Any) -> str:
     """Return JSON that is safe in a script element: no string in it can close the element."""
     text = json.dumps(value, separators=(",", ":"), ensure_ascii=True)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
 
 
-def bundle(main: str = MAIN) -> str:
+def bundle_script(main: str = MAIN) -> str:
     """Return `main` and the modules that it imports as one script, dependencies first."""
     order: list[str] = []
-    _visit(main, order)
-    parts = [_as_function(module) for module in order]
+    _sort_dependencies(main, order)
+    parts = [_wrap_module(module) for module in order]
     return '"use strict";\n(() => {\n' + "\n".join(parts) + "\n})();\n"
 
 
-def _visit(module: str, order: list[str]) -> None:
+def _sort_dependencies(module: str, order: list[str]) -> None:
     for _, needed in _IMPORT.findall(read_asset(module)):
         if needed not in order:
-            _visit(needed, order)
+            _sort_dependencies(needed, order)
     if module not in order:
         order.append(module)
 
 
-def _as_function(module: str) -> str:
+def _wrap_module(module: str) -> str:
     """Wrap a module in an immediately invoked function that returns its exports."""
     source = read_asset(module)
     exported = ", ".join(_EXPORT.findall(source))
-    body = _IMPORT.sub(lambda found: f"const {{{found[1]}}} = {_variable(found[2])};\n", source)
+    body = _IMPORT.sub(lambda found: f"const {{{found[1]}}} = {_module_variable(found[2])};\n", source)
     body = _EXPORT.sub("", body)
-    return f"const {_variable(module)} = (() => {{\n{body}\nreturn {{ {exported} }};\n}})();"
+    return f"const {_module_variable(module)} = (() => {{\n{body}\nreturn {{ {exported} }};\n}})();"
 
 
-def _variable(module: str) -> str:
+def _module_variable(module: str) -> str:
     return "module_" + module.removesuffix(".js").replace(".", "_")
 
 
@@ -108,6 +110,6 @@ def read_asset(name: str) -> str:
     return files(__package__).joinpath("app", name).read_text(encoding="utf-8")
 
 
-def hashed(text: str) -> str:
+def csp_hash(text: str) -> str:
     """Return the hash by which a content security policy allows this script or style."""
     return "sha256-" + base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()

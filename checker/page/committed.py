@@ -7,11 +7,11 @@ from pathlib import Path
 
 from ..trace import read_trace
 from ..verdicts.loading import load_registry
-from ..verdicts.rows import Row
+from ..verdicts.rows import RegistryRow
 from .gallery import Exhibit
 
 FOLDERS = (("precede.proofs", "refutations"), ("precede.checker.verdicts", "witnesses"))
-CHOSEN = {
+FEATURED = {
     "BSS-5b": "Checking only the sender's counter lets an answer overtake its question",
     "RST-1b": "The receiver of a multicast must count the other copies too",
     "X-7b-rst": "A multicast cannot be replaced by several unicasts",
@@ -26,19 +26,19 @@ CHOSEN = {
 """The runs that the gallery shows first, with their headlines."""
 
 
-def committed_exhibits() -> list[Exhibit]:
+def bundled_exhibits() -> list[Exhibit]:
     """Return an exhibit for each shipped trace, the featured ones first."""
-    files = {file.stem: file for file in committed_traces()}
-    return [_exhibit(name, files[name]) for name in dict.fromkeys([*CHOSEN, *files]) if name in files]
+    files = {file.stem: file for file in bundled_trace_files()}
+    return [_make_exhibit(name, files[name]) for name in dict.fromkeys([*FEATURED, *files]) if name in files]
 
 
-def _exhibit(name: str, file: Path) -> Exhibit:
-    row = row_of(name)
-    shows, why, about = (_statement(row), row.why, row.about) if row else ("", "", "")
-    return Exhibit(name, read_trace(file), shows, why, f"{name}.html", CHOSEN.get(name, ""), about)
+def _make_exhibit(name: str, file: Path) -> Exhibit:
+    row = find_registry_row(name)
+    shows, why, about = (_caption(row), row.why, row.about) if row else ("", "", "")
+    return Exhibit(name, read_trace(file), shows, why, f"{name}.html", FEATURED.get(name, ""), about)
 
 
-def _statement(row: Row) -> str:
+def _caption(row: RegistryRow) -> str:
     """Return the caption of a row's run. If the row is not refuted, the run changes one of its assumptions."""
     if row.verdict != "refuted":
         return f"Fails only under another assumption or reading: {row.statement}"
@@ -46,7 +46,7 @@ def _statement(row: Row) -> str:
     return f"{said} ({row.sense})" if row.sense else said
 
 
-def committed_traces() -> list[Path]:
+def bundled_trace_files() -> list[Path]:
     """Return the shipped trace files, sorted by name. If two have the same name, the first folder wins."""
     found: dict[str, Path] = {}
     for package, folder in FOLDERS:
@@ -55,7 +55,7 @@ def committed_traces() -> list[Path]:
     return [found[name] for name in sorted(found)]
 
 
-def row_of(name: str) -> Row | None:
+def find_registry_row(name: str) -> RegistryRow | None:
     """Return the registry row for a trace name: the one with the longest id that equals the name, or that begins or
     ends it (RST-1b for "C-B-1-RST-1b")."""
     fitting = [

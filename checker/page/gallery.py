@@ -15,11 +15,11 @@ from urllib.parse import quote
 from precede.models.catalog import CATALOG
 
 from ..trace.data import Trace
-from ..trace.text import plural
+from ..trace.text import pluralize
 from ..trace.values import printable
-from .building import static_page
-from .telling import chosen_readings
-from .thumbnail import thumbnail
+from .building import render_index_page
+from .telling import non_default_readings
+from .thumbnail import render_thumbnail
 
 FAILURES = {
     "CausalOrder": "A message is delivered too early",
@@ -31,8 +31,8 @@ FAILURES = {
     "NoNeedlessDelay": "A message waits without need",
     "Minimality": "Control information is redundant or missing",
 }
-MOST_UNFOLDED = 12
-SIGNS = (
+MAX_UNFOLDED = 12
+LEGEND = (
     "Each line is a process, and time runs to the right. A dot is a send, a square a delivery, a broad bar a wait; a "
     "dashed message has not arrived. The ring marks the violation, orange the message that it is about, and blue the "
     "one that should have come first. Click a run to play it. A run may change a step or an assumption on "
@@ -73,12 +73,12 @@ class Exhibit:
         return FAILURES.get(self.trace.violation.property, "Another statement about the algorithm fails")
 
 
-def gallery(exhibits: Iterable[Exhibit], title: str) -> str:
+def render_gallery(exhibits: Iterable[Exhibit], title: str) -> str:
     """Return the HTML of the gallery's index page."""
     runs = list(exhibits)
-    chosen = "".join(_card(run, run.headline) for run in runs if run.headline)
+    chosen = "".join(_render_card(run, run.headline) for run in runs if run.headline)
     body = [
-        f'<header><h1>{_text(title)}</h1><p class="muted">{SIGNS}</p>',
+        f'<header><h1>{_escape(title)}</h1><p class="muted">{LEGEND}</p>',
         '<p class="tools" hidden><input type="search" aria-label="Search" placeholder="Search: author, step, word">',
         '<button data-by="paper" aria-pressed="true">by paper</button>',
         '<button data-by="failure" aria-pressed="false">by what goes wrong</button>',
@@ -87,13 +87,13 @@ def gallery(exhibits: Iterable[Exhibit], title: str) -> str:
         if chosen
         else "",
         '<h2 id="all">Chapters</h2><div class="chapters">',
-        *_chapters(runs),
+        *_render_chapters(runs),
         "</div></main>",
     ]
-    return static_page(printable(title), body, "gallery.js")
+    return render_index_page(printable(title), body, "gallery.js")
 
 
-def _grouped(runs: Sequence[Exhibit], key: Callable[[Exhibit], str]) -> list[tuple[str, list[Exhibit]]]:
+def _group_by(runs: Sequence[Exhibit], key: Callable[[Exhibit], str]) -> list[tuple[str, list[Exhibit]]]:
     """Group the runs by `key`, the largest group first."""
     groups = defaultdict(list)
     for run in runs:
@@ -101,30 +101,30 @@ def _grouped(runs: Sequence[Exhibit], key: Callable[[Exhibit], str]) -> list[tup
     return sorted(groups.items(), key=lambda group: -len(group[1]))
 
 
-def _chapters(runs: Sequence[Exhibit]) -> Iterator[str]:
-    for paper, chapter in _grouped(sorted(runs, key=lambda run: len(run.trace.steps)), lambda run: run.paper):
-        yield f"<details{' open' if len(runs) <= MOST_UNFOLDED else ''}>"
-        yield f"<summary>{_text(paper)} <span>{plural(len(chapter), 'run')}</span></summary>"
-        for failure, section in _grouped(chapter, lambda run: run.failure):
-            yield f'<h3>{failure}</h3><div class="cards">{"".join(map(_card, section))}</div>'
+def _render_chapters(runs: Sequence[Exhibit]) -> Iterator[str]:
+    for paper, chapter in _group_by(sorted(runs, key=lambda run: len(run.trace.steps)), lambda run: run.paper):
+        yield f"<details{' open' if len(runs) <= MAX_UNFOLDED else ''}>"
+        yield f"<summary>{_escape(paper)} <span>{pluralize(len(chapter), 'run')}</span></summary>"
+        for failure, section in _group_by(chapter, lambda run: run.failure):
+            yield f'<h3>{failure}</h3><div class="cards">{"".join(map(_render_card, section))}</div>'
         yield "</details>"
 
 
-def _card(run: Exhibit, headline: str = "") -> str:
+def _render_card(run: Exhibit, headline: str = "") -> str:
     trace, violation = run.trace, run.trace.violation
-    readings = " ".join(f"{one.question} Here: {one.answer}." for one in chosen_readings(trace))
+    readings = " ".join(f"{one.problem} Here: {one.answer}." for one in non_default_readings(trace))
     title = headline or run.shows or readings or run.name
     more = [run.why, violation and f"{violation.property}: {violation.explanation}.", title != readings and readings]
     more.append(f"{trace.title} ({trace.model}). Run {run.name}.")
-    anchor = "" if headline else f' id="{_text(run.name)}"'
+    anchor = "" if headline else f' id="{_escape(run.name)}"'
     return (
-        f'<article{anchor} data-paper="{_text(run.paper)}" data-failure="{run.failure}">'
-        f'<a href="{quote(run.page, errors="surrogateescape")}">{thumbnail(trace)}<b>{_text(title)}</b></a>'
-        f'<p class="muted">Algorithm: {_text(run.paper)}. {run.failure}; {plural(len(trace.steps), "step")}.</p>'
-        f"<details><summary>Why</summary>{''.join(f'<p>{_text(text)}</p>' for text in more if text)}</details>"
+        f'<article{anchor} data-paper="{_escape(run.paper)}" data-failure="{run.failure}">'
+        f'<a href="{quote(run.page, errors="surrogateescape")}">{render_thumbnail(trace)}<b>{_escape(title)}</b></a>'
+        f'<p class="muted">Algorithm: {_escape(run.paper)}. {run.failure}; {pluralize(len(trace.steps), "step")}.</p>'
+        f"<details><summary>Why</summary>{''.join(f'<p>{_escape(text)}</p>' for text in more if text)}</details>"
         "</article>\n"
     )
 
 
-def _text(text: str) -> str:
+def _escape(text: str) -> str:
     return html.escape(printable(text))

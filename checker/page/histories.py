@@ -12,13 +12,13 @@ from typing import NamedTuple
 
 from precede.models import Fact
 
-from ..event_text import name
+from ..event_text import format_message_id
 from ..history import MessageId, Past, Sent
-from ..run.local import is_due
+from ..run.local import is_deliverable
 from ..trace.data import Trace
 
 
-class Item(NamedTuple):
+class ExplainedFact(NamedTuple):
     """The fact "`message` must still reach `at`" in a packet or state, with a sentence `why`.
 
     `status` is required, redundant (asserted but not required), missing (required but not asserted), or needed
@@ -31,7 +31,7 @@ class Item(NamedTuple):
     why: str
 
 
-class Histories:
+class FactExplainer:
     """The sends, deliveries and covering messages of one run, indexed to explain facts."""
 
     def __init__(self, trace: Trace, sent: Iterable[Sent]) -> None:
@@ -53,34 +53,34 @@ class Histories:
         open_ = {(s.id, d) for s in past.sent for d in s.message.dests} - past.delivered
         return frozenset(fact for fact in open_ if known.isdisjoint(self._covers.get(fact, ())))
 
-    def items(
+    def explain(
         self, asserted: frozenset[Fact] | None, past: Past, copy_of: Sent | None = None, to: int = 0
-    ) -> tuple[Item, ...]:
+    ) -> tuple[ExplainedFact, ...]:
         """Return the sorted facts of a state with this past, or of the copy of `copy_of` to `to`."""
         others = copy_of.message.dests - {to} if copy_of else frozenset()
         required = frozenset(fact for fact in self.required(past) if fact[1] not in others)
         return tuple(
-            self._item(fact, asserted, required, past, copy_of if fact[1] in others else None)
+            self._explain_fact(fact, asserted, required, past, copy_of if fact[1] in others else None)
             for fact in sorted(required | (asserted or frozenset()))
         )
 
-    def _item(
+    def _explain_fact(
         self, fact: Fact, asserted: frozenset[Fact] | None, required: frozenset[Fact], past: Past, own: Sent | None
-    ) -> Item:
+    ) -> ExplainedFact:
         if fact in required:
             status = "needed" if asserted is None else "required" if fact in asserted else "missing"
-            return Item(*fact, status, f"{self._needed(fact)}; {self._end(fact)}")
-        return Item(*fact, "redundant", self._not_needed(fact, past, own))
+            return ExplainedFact(*fact, status, f"{self._why_needed(fact)}; {self._describe_end(fact)}")
+        return ExplainedFact(*fact, "redundant", self._why_redundant(fact, past, own))
 
-    def _needed(self, fact: Fact) -> str:
+    def _why_needed(self, fact: Fact) -> str:
         message, at = fact
-        return f"{self._sent(message, at)}, and nothing in the past here shows it delivered there"
+        return f"{self._describe_send(message, at)}, and nothing in the past here shows it delivered there"
 
-    def _end(self, fact: Fact) -> str:
+    def _describe_end(self, fact: Fact) -> str:
         """Describe the delivery and the covering send that end the need for a fact, the earlier first."""
         at = fact[1]
         ends = [
-            (self._sent_in.get(by, 0), f"{name(by)}, {self._sent(by, at)}, stands for it")
+            (self._sent_in.get(by, 0), f"{format_message_id(by)}, {self._describe_send(by, at)}, stands for it")
             for by in self._covers.get(fact, ())[:1]
         ]
         if fact in self._delivered_in:
@@ -90,10 +90,10 @@ class Histories:
             return "nothing in this run ends the need for it"
         return "needed until that is known: " + ", or ".join(text for _, text in sorted(ends))
 
-    def _sent(self, message: MessageId, at: int) -> str:
+    def _describe_send(self, message: MessageId, at: int) -> str:
         return f"sent to {at} in step {self._sent_in.get(message, '?')}"
 
-    def _not_needed(self, fact: Fact, past: Past, own: Sent | None) -> str:
+    def _why_redundant(self, fact: Fact, past: Past, own: Sent | None) -> str:
         message, at = fact
         known = {s.id for s in past.sent}
         if message not in known:
@@ -102,13 +102,13 @@ class Histories:
             return f"its delivery at {at}, in step {self._delivered_in.get(fact, '?')}, lies in the past here"
         by = next((other for other in self._covers.get(fact, ()) if other in known), None)
         if by is not None:
-            return f"{name(by)}, {self._sent(by, at)} with {name(message)} in its past, stands for it"
+            return f"{format_message_id(by)}, {self._describe_send(by, at)} with {format_message_id(message)} in its past, stands for it"
         if own is not None:
-            return f"{name(own.id)} itself goes to {at} and stands for it; only the copy to {at} has to say it"
+            return f"{format_message_id(own.id)} itself goes to {at} and stands for it; only the copy to {at} has to say it"
         return f"{at} is no destination of it"
 
 
-def ordered_so_far(trace: Trace) -> list[bool]:
+def causal_order_by_step(trace: Trace) -> list[bool]:
     """Return, for the initial state and after each step, whether all deliveries so far were in causal order. This uses
     only the trace, for runs that no model can replay."""
     pasts = {p: Past() for p in range(1, trace.bounds.processes + 1)}
@@ -121,7 +121,7 @@ def ordered_so_far(trace: Trace) -> list[bool]:
             pasts[sender] = pasts[sender].after_send(step.message)
         is_ordered = True
         for message, at in step.delivered:
-            is_ordered &= is_due(sent[message], pasts[at], at)
+            is_ordered &= is_deliverable(sent[message], pasts[at], at)
             pasts[at] = pasts[at].after_delivery(sent[message], at)
         found.append(found[-1] and is_ordered)
     return found

@@ -15,19 +15,19 @@ from typing import Any
 from precede.models import Packet
 
 from ..errors import PrecedeError
-from ..result import Event, SendEvent, Witness
+from ..result import Counterexample, Event, SendEvent
 from ..run import Run, StepTaken
-from ..run.explanations import explained
+from ..run.explanations import explain_violation
 from ..run.system import ImpossibleStep
-from ..run.violations import broken_at_end, inexact_packet, inexact_state
+from ..run.violations import is_violated_in_state, packet_violates_minimality, state_violates_minimality
 from ..symbolic.refutations import holds_at_end
 from ..trace.data import Trace
-from .executing import Execution
-from .others import enabled_but_sends, offers_all_sends
+from .executing import Replay
+from .others import enabled_except_sends, offers_all_sends
 from .records import violation_record
-from .telling import with_names
+from .telling import apply_names
 
-NEW_SEND = 6
+NEW_SEND_COST = 6
 SHORT_RUN = 20
 """Longer runs get proportionally fewer states, since a state with a longer past takes more time."""
 NEVER, LATER, UNKNOWN = 0, 1, 2
@@ -40,23 +40,23 @@ class _Node:
 
     run: Run
     pending: int
-    broken: list[int]
+    violations: list[int]
     edges: list[tuple[int, ...]] | None = None
 
 
-def neighbourhood(trace: Trace, told: Execution, states: int, size: int) -> dict[str, Any]:
+def build_neighbourhood(trace: Trace, replayed: Replay, states: int, size: int) -> dict[str, Any]:
     """Return the graph around a run, limited to `states` additional states and `size` bytes.
 
     `nodes` holds [pending, violations, outlook, edges] per state, without edges at the frontier. `recorded` gives the
     node of each state of the run. `complete` says that the graph contains every run within the bounds.
     """
-    graph = _Graph(trace, told)
-    recorded = [graph.node(run) for run in told.states]
+    graph = _Graph(trace, replayed)
+    recorded = [graph.add_node(run) for run in replayed.states]
     graph.explore(
         recorded, len(graph.nodes) + states * SHORT_RUN // max(SHORT_RUN, len(trace.steps)), graph.pool.size + size
     )
     nodes = [
-        [node.pending, node.broken, outlook, *([] if node.edges is None else [node.edges])]
+        [node.pending, node.violations, outlook, *([] if node.edges is None else [node.edges])]
         for node, outlook in zip(graph.nodes, graph.outlooks(), strict=True)
     ]
     return {
@@ -68,31 +68,35 @@ def neighbourhood(trace: Trace, told: Execution, states: int, size: int) -> dict
 
 
 class _Graph:
-    def __init__(self, trace: Trace, told: Execution) -> None:
-        self.trace, self.told, self.pool = trace, told, told.recorder.pool
+    def __init__(self, trace: Trace, replayed: Replay) -> None:
+        self.trace, self.replayed, self.pool = trace, replayed, replayed.recorder.pool
         self.all_sends = offers_all_sends(trace)
         self.sends = {step.id: step.event for step in trace.steps if step.is_send}
-        self.judged = [property for property, truth in told.truths[0].items() if truth is not None]
+        self.properties = [property for property, truth in replayed.truths[0].items() if truth is not None]
         self.nodes: list[_Node] = []
         self._bytes = 0
         self._numbers: dict[object, int] = {}
         self._inexact: dict[object, bool] = {}
 
-    def node(self, run: Run) -> int:
+    def add_node(self, run: Run) -> int:
         """Return the number of the state that `run` has reached, adding a node if it is new."""
-        key = run.global_state(), run.deliveries if "TotalOrder" in self.judged else None
+        key = run.global_state(), run.deliveries if "TotalOrder" in self.properties else None
         if key not in self._numbers:
-            broken = [self._violation(p, explained(run, p, ())) for p in self.judged if self._is_broken(run, p)]
-            self.nodes.append(_Node(run, self.told.recorder.pending(run), broken))
-            self._bytes += _size([self.nodes[-1].pending, broken, UNKNOWN])
+            broken = [
+                self._store_violation(p, explain_violation(run, p, ()))
+                for p in self.properties
+                if self._is_violated(run, p)
+            ]
+            self.nodes.append(_Node(run, self.replayed.recorder.record_pending(run), broken))
+            self._bytes += _json_size([self.nodes[-1].pending, broken, UNKNOWN])
             self._numbers[key] = len(self.nodes) - 1
         return self._numbers[key]
 
-    def explore(self, recorded: list[int], most_nodes: int, most_bytes: int) -> None:
+    def explore(self, recorded: list[int], max_nodes: int, max_bytes: int) -> None:
         """Expand states nearest first, breaking ties in favour of those near either end of the run."""
         queue = sorted((0, min(len(recorded) - step, step + 2), number) for step, number in enumerate(recorded))
-        while queue and len(self.nodes) < most_nodes:
-            if self.pool.size + self._bytes > most_bytes:
+        while queue and len(self.nodes) < max_nodes:
+            if self.pool.size + self._bytes > max_bytes:
                 return
             distance, origin, number = heapq.heappop(queue)
             node = self.nodes[number]
@@ -105,55 +109,61 @@ class _Graph:
                     return  # each further failure could cost the program's full timeout
                 continue  # the model fails away from the recorded run: the graph ends here
             node.edges = [edge for _, edge in found]
-            self._bytes += _size(node.edges)
+            self._bytes += _json_size(node.edges)
             for length, edge in found:
                 heapq.heappush(queue, (distance + length, origin, edge[1]))
 
     def _edges(self, run: Run) -> Iterator[tuple[int, tuple[int, ...]]]:
         scripted = [event for p, local in run.locals.items() if (event := self.sends.get((p, local.sent + 1)))]
         sends: Iterable[Event] = run.enabled_sends() if self.all_sends else scripted
-        for event in (*(other.event for other in enabled_but_sends(run)), *sends):
+        for event in (*(other.event for other in enabled_except_sends(run)), *sends):
             after = run.branch()
             try:
                 taken = after.take(event)
             except ImpossibleStep:
                 continue
-            edge = self.told.recorder.move(taken, run.locals), self.node(after), *self._wrong(run, after, taken)
-            yield NEW_SEND if isinstance(event, SendEvent) and event not in scripted else 1, edge
+            edge = (
+                self.replayed.recorder.record_move(taken, run.locals),
+                self.add_node(after),
+                *self._step_violations(run, after, taken),
+            )
+            yield NEW_SEND_COST if isinstance(event, SendEvent) and event not in scripted else 1, edge
 
-    def _wrong(self, before: Run, after: Run, taken: StepTaken) -> Iterator[int]:
+    def _step_violations(self, before: Run, after: Run, taken: StepTaken) -> Iterator[int]:
         for property in sorted(taken.wrong):
-            yield self._violation(property, explained(after, property, (taken.event,), taken))
-        claim = self.told.claim
+            yield self._store_violation(property, explain_violation(after, property, (taken.event,), taken))
+        claim = self.replayed.claim
         if claim is not None and holds_at_end(claim, after, before.locals, taken) is False:
-            yield self._violation(claim.name, explained(after, claim.name, (taken.event,)))
+            yield self._store_violation(claim.name, explain_violation(after, claim.name, (taken.event,)))
 
-    def _violation(self, property: str, witness: Witness) -> int:
-        explanation = with_names(self.trace, witness.explanation)
-        return self.pool.index(violation_record(property, witness) | {"explanation": explanation})
+    def _store_violation(self, property: str, witness: Counterexample) -> int:
+        explanation = apply_names(self.trace, witness.explanation)
+        return self.pool.intern(violation_record(property, witness) | {"explanation": explanation})
 
-    def _is_broken(self, run: Run, property: str) -> bool:
+    def _is_violated(self, run: Run, property: str) -> bool:
         if property != "Minimality":
-            return bool(broken_at_end(run, property))
+            return bool(is_violated_in_state(run, property))
         known = self._inexact  # states and packets recur in many global states
         transits = [t for t in run.in_transit.values() if isinstance(t.packet, Packet) and t.packet.to not in run.down]
-        known.update({local.key: inexact_state(run, p) for p, local in run.locals.items() if local.key not in known})
-        known.update({t.key: inexact_packet(run, t) for t in transits if t.key not in known})
+        known.update(
+            {local.key: state_violates_minimality(run, p) for p, local in run.locals.items() if local.key not in known}
+        )
+        known.update({t.key: packet_violates_minimality(run, t) for t in transits if t.key not in known})
         return any(known[local.key] for local in run.locals.values()) or any(known[t.key] for t in transits)
 
     def outlooks(self) -> list[int]:
         """Return each state's outlook: NEVER only if all its successors were explored. Ignores infinite runs."""
         violation = self.trace.violation
-        if violation is None or violation.loop is not None or violation.property not in self.judged:
+        if violation is None or violation.loop is not None or violation.property not in self.properties:
             return [UNKNOWN] * len(self.nodes)
         sources = defaultdict(list)
         bad, unexplored = [], []
         for number, node in enumerate(self.nodes):
-            broken = list(node.broken)
+            broken = list(node.violations)
             for _, target, *wrong in node.edges or ():
                 sources[target].append(number)
                 broken += wrong
-            if any(self.pool.all[index]["property"] == violation.property for index in broken):
+            if any(self.pool.values[index]["property"] == violation.property for index in broken):
                 bad.append(number)
             elif node.edges is None or not self.all_sends:
                 unexplored.append(number)
@@ -166,6 +176,6 @@ class _Graph:
         return found
 
 
-def _size(numbers: object) -> int:
+def _json_size(numbers: object) -> int:
     """Return the size in bytes of nested lists of numbers as JSON, plus a comma."""
     return len(str(numbers).replace(" ", "")) + 1

@@ -8,37 +8,37 @@ import html
 from precede.models.catalog import CATALOG
 
 from ..errors import PrecedeError
-from ..report import first_violation
+from ..report import shortest_violation
 from ..result import Result
 from ..trace.data import Trace
 from ..trace.values import printable
-from .building import page
-from .pairs import shown
+from .building import render_page
+from .pairs import build_view
 
 HEIGHT = 900
 """The height of the iframe in pixels. The viewer scrolls inside it."""
-AHEAD = 300
+MAX_BRANCH_STATES = 300
 """The number of nearby states to precompute, kept small so that a cell renders at once."""
 _CELL = 'style="text-align:left;padding:2px 12px 2px 0"'
 
 
-def trace_in_notebook(trace: Trace) -> str:
+def trace_html(trace: Trace) -> str:
     """Return an iframe that shows the viewer for a trace."""
-    return _framed(page([shown(trace, ahead=AHEAD)], printable(trace.title or trace.model)))
+    return _iframe(render_page([build_view(trace, ahead=MAX_BRANCH_STATES)], printable(trace.title or trace.model)))
 
 
-def result_in_notebook(result: Result) -> str:
+def result_html(result: Result) -> str:
     """Return a table of verdicts, followed by the counterexample if the result suffices to replay it."""
     rows = "".join(
-        f"<tr><th {_CELL}>{_text(p.name)}</th><td {_CELL}>{_text(p.verdict)}</td>"
-        f"<td {_CELL}>{_text(p.witness.explanation if p.witness else p.note)}</td></tr>"
+        f"<tr><th {_CELL}>{_escape(p.name)}</th><td {_CELL}>{_escape(p.verdict)}</td>"
+        f"<td {_CELL}>{_escape(p.witness.explanation if p.witness else p.note)}</td></tr>"
         for p in result.properties
     )
-    head = f"<b>{_text(result.model)}</b>: {_text(result.verdict)}"
+    head = f"<b>{_escape(result.model)}</b>: {_escape(result.verdict)}"
     if not result.complete:
-        head += f", {_text(result.stopped or 'incomplete')}"
+        head += f", {_escape(result.stopped or 'incomplete')}"
     trace = _counterexample(result)
-    return f"<p>{head}</p><table>{rows}</table>{'' if trace is None else trace_in_notebook(trace)}"
+    return f"<p>{head}</p><table>{rows}</table>{'' if trace is None else trace_html(trace)}"
 
 
 def _counterexample(result: Result) -> Trace | None:
@@ -46,26 +46,26 @@ def _counterexample(result: Result) -> Trace | None:
     only for a built-in model without parameters and without a scenario."""
     from ..calls import ModelCalls
     from ..loading import load_model
-    from ..trace import record
+    from ..trace import record_trace
 
-    worst = first_violation(result)
+    worst = shortest_violation(result)
     own = CATALOG.get(result.model)
     if worst is None or worst.witness is None or own is None or own.parameters() or result.scenario is not None:
         return None
     try:
         loaded = load_model(result.model, [f"{id}{letter}" for id, letter in result.readings.items()])
         calls = ModelCalls(loaded, result.bounds)
-        return record(calls, result.bounds, worst.witness.schedule, property=worst.name, witness=worst.witness)
+        return record_trace(calls, result.bounds, worst.witness.schedule, property=worst.name, witness=worst.witness)
     except PrecedeError:
         return None
 
 
-def _framed(text: str) -> str:
+def _iframe(text: str) -> str:
     return (
         f'<iframe srcdoc="{html.escape(text)}" sandbox="allow-scripts allow-downloads allow-modals" width="100%" '
         f'height="{HEIGHT}" style="border:0" title="a recorded run"></iframe>'
     )
 
 
-def _text(text: str) -> str:
+def _escape(text: str) -> str:
     return html.escape(printable(text))

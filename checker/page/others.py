@@ -11,11 +11,11 @@ from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent,
 from ..run import Run
 from ..trace.data import Trace
 
-LONGEST_WITH_SENDS = 60
-MOST_MULTICASTING = 5
+MAX_STEPS_WITH_SENDS = 60
+MAX_MULTICAST_PROCESSES = 5
 
 
-class Other(NamedTuple):
+class EnabledStep(NamedTuple):
     """An enabled event and its description."""
 
     event: Event
@@ -25,23 +25,23 @@ class Other(NamedTuple):
 def offers_all_sends(trace: Trace) -> bool:
     """Return whether the viewer offers sends that the run lacks. Long runs and large systems have too many."""
     bounds = trace.bounds
-    most = MOST_MULTICASTING if bounds.dests == "multicast" else 2 * MOST_MULTICASTING
-    return trace.scenario is not None or (len(trace.steps) <= LONGEST_WITH_SENDS and bounds.processes <= most)
+    most = MAX_MULTICAST_PROCESSES if bounds.dests == "multicast" else 2 * MAX_MULTICAST_PROCESSES
+    return trace.scenario is not None or (len(trace.steps) <= MAX_STEPS_WITH_SENDS and bounds.processes <= most)
 
 
-def enabled_steps(run: Run) -> tuple[Other, ...]:
+def enabled_steps(run: Run) -> tuple[EnabledStep, ...]:
     """Return all enabled steps, receives first, labelled as in traces."""
-    sends = (Other(event, label_of(run, event)) for event in run.enabled_sends())
-    return (*enabled_but_sends(run), *sends)
+    sends = (EnabledStep(event, describe_enabled(run, event)) for event in run.enabled_sends())
+    return (*enabled_except_sends(run), *sends)
 
 
-def enabled_but_sends(run: Run) -> tuple[Other, ...]:
+def enabled_except_sends(run: Run) -> tuple[EnabledStep, ...]:
     """Return the enabled steps except sends, which are numerous and expensive to enumerate."""
     events = (*run.enabled_receives(), *run.enabled_internals(), *run.enabled_joints(), *run.enabled_faults())
-    return tuple(Other(event, label_of(run, event)) for event in events)
+    return tuple(EnabledStep(event, describe_enabled(run, event)) for event in events)
 
 
-def label_of(run: Run, event: Event) -> str:
+def describe_enabled(run: Run, event: Event) -> str:
     """Describe an enabled event, numbering the model's nondeterministic alternatives."""
     alternative = getattr(event, "alternative", 0)
     more = f" (alternative {alternative})" if alternative else ""
@@ -54,10 +54,10 @@ def label_of(run: Run, event: Event) -> str:
         return describe(event, called=steps[alternative].name)
     if isinstance(event, JointEvent):
         return describe(event, called=run.calls.joint(tuple(run.states.values()))[alternative].name)
-    return describe(event, _message_of(run, event))
+    return describe(event, _fault_message(run, event))
 
 
-def _message_of(run: Run, event: FaultEvent) -> Message | None:
+def _fault_message(run: Run, event: FaultEvent) -> Message | None:
     """Return the message of the packet that a fault affects."""
     if event.sender is None:
         return None

@@ -13,7 +13,7 @@ from pathlib import Path
 from precede.models import Model
 from precede.models.catalog import CATALOG
 
-from ..analyses.step_removal import labelled_steps
+from ..analyses.step_removal import find_labelled_steps
 
 _STATEMENT = re.compile(r"^  ([A-Za-z]+\(?\d+[a-z]?\)?) +(.*(?:\n {5,}.*)*)", re.MULTILINE)
 
@@ -26,21 +26,21 @@ def statement_texts(model: Model) -> dict[int, str]:
     except OSError:
         return {}
     owners = {node.name for node in ast.parse(source).body if isinstance(node, ast.ClassDef)}
-    steps = labelled_steps(source, file or "", owners)
+    steps = find_labelled_steps(source, file or "", owners)
     return {s.line: text for step in steps for s, text in zip(step.statements, step.texts, strict=True)}
 
 
-def pseudo_code(model: str) -> tuple[str, dict[str, str]]:
+def find_pseudo_code(model: str) -> tuple[str, dict[str, str]]:
     """Return (owner, pseudo-code by label) for a built-in model. A variant uses its base model's."""
     names = {cls: name for name, cls in CATALOG.items()}
     for cls in CATALOG.get(model, Model).__mro__:
-        if names.get(cls) in _manual():
-            return names[cls], _manual()[names[cls]]
+        if names.get(cls) in _load_pseudo_code():
+            return names[cls], _load_pseudo_code()[names[cls]]
     return model, {}
 
 
 @cache
-def _manual() -> dict[str, dict[str, str]]:
+def _load_pseudo_code() -> dict[str, dict[str, str]]:
     text = files("precede.models").joinpath("README.md").read_text(encoding="utf-8")
     found = {}
     for section in text.partition("\n## Pseudo-code")[2].split("\n### ")[1:]:

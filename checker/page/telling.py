@@ -12,7 +12,7 @@ from precede.models.catalog import CATALOG
 
 from ..trace.data import Trace
 
-MEANINGS = {
+PROPERTY_DESCRIPTIONS = {
     "CausalOrder": "When a message is delivered at a process, every message to that process in its causal past has "
     "been delivered there.",
     "Delivery": "No run gets stuck while a message is undelivered, and none goes on for ever without delivering it.",
@@ -26,23 +26,23 @@ MEANINGS = {
     "later message that stands for it.",
 }
 """A one-sentence description of each built-in property."""
-SEMANTIC = (
+SEMANTIC_DESCRIPTION = (
     "When a message is delivered at a process, every message to that process whose send it depends on has been "
     "delivered there."
 )
 """The description of CausalOrder for models that order only messages that depend on each other."""
 
 
-def meaning_of(property: str, model: str) -> str:
+def describe_property(property: str, model: str) -> str:
     """Describe a built-in property or a paper's claim for a model. Return "" for a user's property."""
     from ..claims import CLAIMS
 
     known = CATALOG.get(model.partition("@")[0])
     if property == "CausalOrder" and known is not None and known.semantic:
-        return SEMANTIC
+        return SEMANTIC_DESCRIPTION
     if property in CLAIMS:
         return CLAIMS[property].statement
-    return MEANINGS.get(property, "")
+    return PROPERTY_DESCRIPTIONS.get(property, "")
 
 
 @dataclass(frozen=True)
@@ -50,11 +50,11 @@ class ChosenReading:
     """A non-default reading: its id with letter, the question that the paper leaves open, and the answer."""
 
     id: str
-    question: str
+    problem: str
     answer: str
 
 
-def chosen_readings(trace: Trace) -> list[ChosenReading]:
+def non_default_readings(trace: Trace) -> list[ChosenReading]:
     """Return the trace's readings that differ from its model's defaults, or [] for a user's model."""
     model = CATALOG.get(trace.model.partition("@")[0])
     if model is None:
@@ -66,13 +66,13 @@ def chosen_readings(trace: Trace) -> list[ChosenReading]:
     ]
 
 
-def with_names(trace: Trace, text: str) -> str:
+def apply_names(trace: Trace, text: str) -> str:
     """Replace process and message numbers in a sentence by the trace's names for them."""
     named = {str(p): own for p, own in enumerate(trace.names.processes, 1)}
 
-    def renamed(found: re.Match[str]) -> str:
+    def rename(found: re.Match[str]) -> str:
         return named.get(found[1] or found[2], found[0])
 
     return re.sub(
-        r"process (\d+)\b|(?:(?<= to )|(?<= at )|(?<= reach ))(\d+)\b(?![.,]\d)", renamed, trace.names.reworded(text)
+        r"process (\d+)\b|(?:(?<= to )|(?<= at )|(?<= reach ))(\d+)\b(?![.,]\d)", rename, trace.names.reworded(text)
     )

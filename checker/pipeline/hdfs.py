@@ -16,36 +16,36 @@ from typing import Any
 
 from ..errors import EnvironmentProblem
 
-PATIENCE = 20.0
+CONNECT_TIMEOUT = 20.0
 """Seconds to wait for a name node's first reply. The client itself would retry for minutes."""
-PIECE = 8 * 2**20
+COPY_CHUNK_BYTES = 8 * 2**20
 """The number of bytes to copy at a time."""
 
 
 @cache
-def client_of(server: str) -> Any:
+def get_client(server: str) -> Any:
     """Return the client for HOST:PORT, a name service, or "" (the default file system). Raises EnvironmentProblem."""
     try:
         from hdfs_native import Client
     except ImportError:
         raise EnvironmentProblem("hdfs: needs `pip install hdfs-native`, for this command and on all workers") from None
-    answers: list[Any] = []
+    results: list[Any] = []
 
     def connect() -> None:
         try:
             client = Client(f"hdfs://{server}" if server else None)
             client.get_file_info("/")
-            answers.append(client)
+            results.append(client)
         except Exception as error:
-            answers.append(error)
+            results.append(error)
 
-    asking = Thread(target=connect, daemon=True)
-    asking.start()
-    asking.join(PATIENCE)
-    if not answers or isinstance(answers[0], Exception):
-        why = str(answers[0]).partition("\n")[0] if answers else f"no name node answered within {PATIENCE:g} s"
+    thread = Thread(target=connect, daemon=True)
+    thread.start()
+    thread.join(CONNECT_TIMEOUT)
+    if not results or isinstance(results[0], Exception):
+        why = str(results[0]).partition("\n")[0] if results else f"no name node answered within {CONNECT_TIMEOUT:g} s"
         raise EnvironmentProblem(f"hdfs://{server}: {why}; check HOST:PORT, or the settings in HADOOP_CONF_DIR")
-    return answers[0]
+    return results[0]
 
 
 @dataclass(frozen=True, order=True)
@@ -84,13 +84,13 @@ class HdfsPath:
     def _client(self) -> Iterator[Any]:
         """Provide the client, and convert its errors to OSError without the server's stack trace."""
         try:
-            yield client_of(self.server)
+            yield get_client(self.server)
         except FileNotFoundError:
             raise OSError(errno.ENOENT, "No such file or directory", str(self)) from None
         except (OSError, RuntimeError) as error:
             number = errno.EEXIST if isinstance(error, FileExistsError) else errno.EIO
-            said = re.sub(r'^RPCError\("[\w.]+", "', "", str(error)).replace("\\n", "\n").replace('\\"', '"')
-            raise OSError(number, said.partition("\n")[0][:300], str(self)) from None
+            message = re.sub(r'^RPCError\("[\w.]+", "', "", str(error)).replace("\\n", "\n").replace('\\"', '"')
+            raise OSError(number, message.partition("\n")[0][:300], str(self)) from None
 
     def status(self) -> Any:
         """Return an object with `isdir`, `length` (bytes) and `modification_time` (ms); None if the path is missing."""
@@ -147,7 +147,7 @@ class HdfsPath:
                 from hdfs_native import WriteOptions
 
                 with client.create(str(unfinished.path), WriteOptions(create_parent=False)) as file:
-                    while piece := source.read(PIECE):
+                    while piece := source.read(COPY_CHUNK_BYTES):
                         file.write(piece)
             unfinished.replace(self)
         except BaseException:
@@ -155,7 +155,7 @@ class HdfsPath:
                 unfinished.remove()
             raise
 
-    def lease(self) -> Any:
+    def acquire_lease(self) -> Any:
         """Open the file for writing, as a lock: HDFS allows one writer at a time. Raises BlockingIOError if it is held.
 
         The lease of a dead process expires after a minute.

@@ -16,14 +16,16 @@ from .. import files
 from ..errors import EnvironmentProblem, UsageError
 from .hdfs import HdfsPath
 
-Place: TypeAlias = Path | HdfsPath
+StoragePath: TypeAlias = Path | HdfsPath
 
 URI = re.compile(r"(?P<scheme>[A-Za-z][A-Za-z0-9+.-]+):(?=/)(?://(?P<server>[^/]*))?(?P<path>.*)", re.DOTALL)
 SERVER = re.compile(r"([\w.-]+(:\d{1,5})?)?")
-SHARED = "every worker needs to see this folder, on a file system that all share, and must be allowed to write there"
+SHARED_FOLDER_HINT = (
+    "every worker needs to see this folder, on a file system that all share, and must be allowed to write there"
+)
 
 
-def place_of(text: str, what: str) -> Place:
+def parse_storage_path(text: str, option: str) -> StoragePath:
     """Parse a local path, a file: URI or an hdfs: URI. Raises UsageError, naming `option`, for other URIs."""
     uri = URI.fullmatch(text)
     if uri is None:
@@ -33,42 +35,42 @@ def place_of(text: str, what: str) -> Place:
         return Path("/", "" if server == "localhost" else server, *path.parts[1:])
     if scheme != "hdfs":
         raise UsageError(
-            f"{what} {text}: name a local or mounted path, or an hdfs: URI; precede needs locks and atomic renames, "
+            f"{option} {text}: name a local or mounted path, or an hdfs: URI; precede needs locks and atomic renames, "
             "which object stores lack"
         )
     if not SERVER.fullmatch(server) or ".." in path.parts or ":" in str(path):
-        raise UsageError(f"{what} {text}: write hdfs://HOST:PORT/PATH, with neither .. nor : in PATH")
+        raise UsageError(f"{option} {text}: write hdfs://HOST:PORT/PATH, with neither .. nor : in PATH")
     return HdfsPath(server, path)
 
 
-def entries(folder: Place, pattern: str) -> list[Place]:
+def list_entries(folder: StoragePath, pattern: str) -> list[StoragePath]:
     """Return a folder's entries that match a shell pattern, sorted by name; none if the folder does not exist."""
-    found: list[Place] = [*folder.glob(pattern)]
+    found: list[StoragePath] = [*folder.glob(pattern)]
     return sorted(found, key=lambda entry: entry.name)
 
 
-def remove(place: Place) -> None:
+def remove(path: StoragePath) -> None:
     """Delete a file, or a folder recursively, if it exists. Raises OSError."""
-    if isinstance(place, HdfsPath):
-        place.remove()
-    elif place.is_dir() and not place.is_symlink():
-        shutil.rmtree(place)
+    if isinstance(path, HdfsPath):
+        path.remove()
+    elif path.is_dir() and not path.is_symlink():
+        shutil.rmtree(path)
     else:
-        place.unlink(missing_ok=True)
+        path.unlink(missing_ok=True)
 
 
-def move(source: Place, target: Any) -> None:
+def move(source: StoragePath, target: Any) -> None:
     """Rename a file or folder atomically, within one file system. Raises OSError."""
     source.replace(target)
 
 
-def source_of(file: Place) -> Any:
+def arrow_source(file: StoragePath) -> Any:
     """Return a file in a form that PyArrow's readers accept. Raises OSError."""
     return file.reader() if isinstance(file, HdfsPath) else file.absolute()  # PyArrow takes a:b for a URI
 
 
 @contextmanager
-def whole_file(target: Place) -> Iterator[Path]:
+def atomic_write(target: StoragePath) -> Iterator[Path]:
     """Provide a local temporary path, which replaces `target` if the block ends without an error. Raises OSError."""
     if isinstance(target, HdfsPath):
         with tempfile.TemporaryDirectory(prefix="precede-") as folder:
@@ -85,29 +87,29 @@ def whole_file(target: Place) -> Iterator[Path]:
             unfinished.unlink()
 
 
-def write_table(table: Any, target: Place, **options: Any) -> None:
+def write_table(table: Any, target: StoragePath, **options: Any) -> None:
     """Atomically write an Arrow table as Parquet, passing `options` to PyArrow. Raises OSError."""
     from pyarrow import parquet
 
-    with whole_file(target) as local, local.open("wb") as file:
+    with atomic_write(target) as local, local.open("wb") as file:
         parquet.write_table(table, file, **options)
 
 
-def write_text(target: Place, text: str) -> None:
+def write_text(target: StoragePath, text: str) -> None:
     """Atomically write a string in UTF-8. Raises EnvironmentProblem."""
     try:
-        with whole_file(target) as local:
+        with atomic_write(target) as local:
             local.write_bytes(text.encode("utf-8"))
     except OSError as error:
         raise EnvironmentProblem(f"{target}: cannot be written: {error.strerror}") from None
 
 
-def read_bytes(file: Place, what: str, largest: int) -> bytes:
+def read_bytes(file: StoragePath, what: str, max_bytes: int) -> bytes:
     """Read a file of at most `max_bytes`; `what` names its type in errors. Raises EnvironmentProblem or OSError."""
     if isinstance(file, Path):
-        return files.read_bytes(file, what, largest)
+        return files.read_bytes(file, what, max_bytes)
     if not file.is_file():
         raise EnvironmentProblem(f"{file}: no such {what} file")
-    if file.status().length > largest:
-        raise EnvironmentProblem(f"{file}: larger than {largest:,} bytes, the limit for a {what}")
+    if file.status().length > max_bytes:
+        raise EnvironmentProblem(f"{file}: larger than {max_bytes:,} bytes, the limit for a {what}")
     return bytes(file.reader().read())

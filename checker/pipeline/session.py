@@ -24,27 +24,27 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import EnvironmentProblem, UsageError
 from ..tlc.tools import find_java
-from .places import Place
-from .workers import python_of_workers
+from .places import StoragePath
+from .workers import choose_worker_python
 
 if TYPE_CHECKING:
     from pyspark import SparkContext
     from pyspark.sql import SparkSession
 
-LOCAL = "local[*]"
-MASTERS = re.compile(r"local|local\[(\*|\d+)(,\d+)?\]|local-cluster\[\d+,\d+,\d+\]|(spark|k8s)://\S+|yarn")
-IN_ONE_PROCESS = re.compile(r"local(\[(\*|[1-9][0-9]*)\])?")
+LOCAL_MASTER = "local[*]"
+VALID_MASTER = re.compile(r"local|local\[(\*|\d+)(,\d+)?\]|local-cluster\[\d+,\d+,\d+\]|(spark|k8s)://\S+|yarn")
+SINGLE_JVM_MASTER = re.compile(r"local(\[(\*|[1-9][0-9]*)\])?")
 """Matches the masters that have no separate executor processes."""
-LOOPBACK = re.compile(r"spark://(localhost|127(\.\d+){3})(:\d+)?")
+LOOPBACK_MASTER = re.compile(r"spark://(localhost|127(\.\d+){3})(:\d+)?")
 """Matches a standalone cluster on this machine that other machines cannot reach."""
-READING_ALL = {"spark.sql.files.ignoreMissingFiles": "false", "spark.sql.files.ignoreCorruptFiles": "false"}
+STRICT_READ_SETTINGS = {"spark.sql.files.ignoreMissingFiles": "false", "spark.sql.files.ignoreCorruptFiles": "false"}
 """Make a missing or unreadable file an error, whatever the cluster's own settings are."""
-IN_PYTHON = ("explore", "study")
+PYTHON_BOUND_JOBS = ("explore", "study")
 """Jobs in which Java only moves bytes, so its optimising compiler would cost more time than it saves."""
-SMALLEST_MEMORY = 512 * 2**20
-PATTERNS = set("[]{}*?\\,:")
+MIN_MEMORY = 512 * 2**20
+GLOB_CHARACTERS = set("[]{}*?\\,:")
 """Characters with a special meaning in Spark's paths."""
-QUIET = """\
+LOG4J_PROPERTIES = """\
 rootLogger.level = error
 rootLogger.appenderRef.stderr.ref = stderr
 appender.stderr.type = Console
@@ -54,7 +54,11 @@ appender.stderr.layout.type = PatternLayout
 appender.stderr.layout.pattern = %p %c{1}: %m%n
 """
 """A Log4j configuration that logs only errors."""
-SQL_SETTINGS = {"spark.sql.session.timeZone": "UTC", "spark.sql.execution.arrow.pyspark.enabled": "true", **READING_ALL}
+SQL_SETTINGS = {
+    "spark.sql.session.timeZone": "UTC",
+    "spark.sql.execution.arrow.pyspark.enabled": "true",
+    **STRICT_READ_SETTINGS,
+}
 DRIVER_PYTHON = "PYSPARK_DRIVER_PYTHON"
 """The variable from which Spark's start script takes the Python that has PySpark."""
 NO_CONNECT = "precede needs a SparkContext, which Spark Connect does not offer"
@@ -66,25 +70,25 @@ _cleanup = ExitStack()
 """The actions that undo all changes to the process, run when the last job ends."""
 
 
-def uri_of(path: Place) -> str:
+def to_spark_uri(path: StoragePath) -> str:
     """Return a path as a URI, even a local one, since a cluster may have another default file system.
 
     Raises UsageError if the path has characters that Spark reads as glob patterns.
     """
     text = str(path.absolute() if isinstance(path, Path) else path.path)
-    if set(text) & PATTERNS:
-        raise UsageError(f"{path}: Spark cannot use a path with any of {' '.join(sorted(PATTERNS))}")
+    if set(text) & GLOB_CHARACTERS:
+        raise UsageError(f"{path}: Spark cannot use a path with any of {' '.join(sorted(GLOB_CHARACTERS))}")
     return f"file://{text}" if isinstance(path, Path) else str(path)
 
 
 def check_options(master: str | None, memory: int) -> None:
     """Raise UsageError for an invalid Spark master, or for too little `memory` (in bytes)."""
-    if master is not None and not MASTERS.fullmatch(master):
+    if master is not None and not VALID_MASTER.fullmatch(master):
         raise UsageError(
             f"--master {master}: write local[N], local[*], local-cluster[N,CORES,MIB], spark://HOST:PORT, "
             "k8s://URL or yarn"
         )
-    if memory < SMALLEST_MEMORY:
+    if memory < MIN_MEMORY:
         raise UsageError("--memory: Spark needs 512M at least")
 
 
@@ -110,12 +114,12 @@ def resolve_master(master: str | None) -> str:
     if context := _running_context():
         return str(context.master)
     if "PYSPARK_GATEWAY_PORT" in os.environ and not _connect_variable():
-        return _submitted_settings().get("spark.master", LOCAL)
+        return _submitted_settings().get("spark.master", LOCAL_MASTER)
     with suppress(ValueError):  # unbalanced quotes, which the start of Spark reports
         arguments = " ".join(shlex.split(os.environ.get("PYSPARK_SUBMIT_ARGS", "")))
         if found := re.search(r"(?:--master[ =]|\bspark\.master=)(\S+)", arguments):
             return found[1]
-    return LOCAL
+    return LOCAL_MASTER
 
 
 @contextmanager
@@ -152,7 +156,7 @@ def spark_session(
                 _cleanup.callback(setattr, SparkSession, "_activeSession", SparkSession._activeSession)
                 _cleanup.callback(setattr, context, "pythonExec", context.pythonExec)
                 configured = context.getConf().get("spark.pyspark.python")
-                context.pythonExec = python_of_workers(str(context.master), configured)
+                context.pythonExec = choose_worker_python(str(context.master), configured)
         if running and master not in (None, context.master):
             warnings.warn(f"--master {master} is ignored: this process runs Spark on {context.master}", stacklevel=1)
         yield stack.enter_context(_isolated(host, SQL_SETTINGS | (settings or {}))) if running else host
@@ -235,12 +239,12 @@ def _silence_loggers() -> None:
         _cleanup.callback(logger.removeFilter, keep)
 
 
-def _settings(job: str, master: str, memory: int, scratch: Path) -> dict[str, str]:
-    quiet = scratch / "log4j2.properties"
-    quiet.write_text(QUIET, encoding="utf-8")
+def _default_settings(job: str, master: str, memory: int, scratch: Path) -> dict[str, str]:
+    log4j_file = scratch / "log4j2.properties"
+    log4j_file.write_text(LOG4J_PROPERTIES, encoding="utf-8")
     megabytes = f"{memory // 2**20}m"
-    java = f"-Dlog4j2.configurationFile={quiet.as_uri()} -Djava.io.tmpdir={scratch}"
-    if job in IN_PYTHON and IN_ONE_PROCESS.fullmatch(master):
+    java = f"-Dlog4j2.configurationFile={log4j_file.as_uri()} -Djava.io.tmpdir={scratch}"
+    if job in PYTHON_BOUND_JOBS and SINGLE_JVM_MASTER.fullmatch(master):
         java += " -XX:TieredStopAtLevel=1"
     chosen = {
         "spark.ui.enabled": "false",
@@ -250,7 +254,7 @@ def _settings(job: str, master: str, memory: int, scratch: Path) -> dict[str, st
         "spark.driver.memory": megabytes,
         "spark.executor.memory": megabytes,
     }
-    if master.startswith("local") or LOOPBACK.fullmatch(master):
+    if master.startswith("local") or LOOPBACK_MASTER.fullmatch(master):
         chosen |= {"spark.driver.host": "127.0.0.1", "spark.driver.bindAddress": "127.0.0.1"}
     if master.startswith("local"):
         chosen |= {
@@ -273,7 +277,7 @@ def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) 
     submitted = _submitted_settings() if has_java else {}
     master = master or submitted.get("spark.master") or resolve_master(None)
     scratch = Path(_cleanup.enter_context(tempfile.TemporaryDirectory(prefix="precede-spark-")))
-    chosen = {"spark.app.name": f"precede {job}"} | _settings(job, master, memory, scratch) | submitted
+    chosen = {"spark.app.name": f"precede {job}"} | _default_settings(job, master, memory, scratch) | submitted
     chosen |= SQL_SETTINGS | settings | {"spark.master": master}
     on_interrupt = signal.getsignal(signal.SIGINT)
     with tempfile.TemporaryFile() as errors:
@@ -283,8 +287,8 @@ def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) 
             session = SparkSession.builder.config(map=dict(chosen)).getOrCreate()
         except (PySparkException, Py4JError, RuntimeError, OSError, ValueError) as error:
             errors.seek(0)
-            told = errors.read().decode(errors="replace").splitlines()
-            lines = [line for line in told if re.search(r"ERROR|Error|Exception", line)]
+            stderr_lines = errors.read().decode(errors="replace").splitlines()
+            lines = [line for line in stderr_lines if re.search(r"ERROR|Error|Exception", line)]
             why = (lines or str(error).splitlines() or [type(error).__name__])[0]
             raise EnvironmentProblem(f"Spark does not start with --master {master}: {why[:300]}") from None
         finally:

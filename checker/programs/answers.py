@@ -11,93 +11,110 @@ from collections.abc import Callable, Iterable, Sequence
 from precede.models import Message, Packet, Step
 
 from ..history import MessageId
-from .child import Child
-from .failures import contrasted, reported, surplus
+from .child import ChildProcess
+from .failures import build_program_error, extra_line_violation, format_reply_pair
 from .nodes import Input, MergingNode, Node, Request
-from .pool import Pool, Take, require_same
-from .protocol import TIMER, Breach, Reply, init_line, parse_reply, receive_line, same_json, send_line
-from .steps import never_got, note_multicasts, step_to
+from .pool import Pool, ReplyHandler, require_same_reply
+from .protocol import (
+    TIMER_LINE,
+    ProtocolViolation,
+    Reply,
+    init_line,
+    is_same_json,
+    parse_reply,
+    receive_line,
+    send_line,
+)
+from .steps import build_step, note_multicasts, unknown_message_violation
 
-LATER = 1.05
+RECHECK_DELAY_SECONDS = 1.05
 """The delay before the first requests are repeated, so that a clock with whole seconds has moved on."""
-ASKED_AGAIN = 100
+RECHECK_SAMPLE_SIZE = 100
 """This many of the first requests are repeated at the end, and about as many of the later ones."""
-MOST_IDLE = 150
+MAX_IDLE_INPUTS = 150
 """After this many inputs in a row, plus n^2, without a send or a delivery, a process is assumed to loop for ever."""
 
 
-class Answers:
+class ReplyCache:
     """The tree of a program's states, which grows as steps are requested. All methods may raise ProgramError."""
 
-    def __init__(self, command: str, start: Callable[[], Child], merge_states: bool) -> None:
+    def __init__(self, command: str, start: Callable[[], ChildProcess], merge_states: bool) -> None:
         self.command = command
         self.pool = Pool(command, start)
         self.steps: dict[tuple[int, Input], Step] = {}
         """The cached steps, by (id(node), input). By id, because merged nodes with different inputs are equal."""
         self.sets_timers = False
-        self._kind = MergingNode if merge_states else Node
+        self._node_class = MergingNode if merge_states else Node
         self._roots: dict[tuple[int, int], Node] = {}
         self._replies: dict[bytes, Reply] = {}
-        self._lines: dict[Input, bytes] = {None: TIMER}
-        self._twins: dict[Node, Node] = {}
-        self._first_answered = 0.0
+        self._lines: dict[Input, bytes] = {None: TIMER_LINE}
+        self._representatives: dict[Node, Node] = {}
+        self._first_replies_time = 0.0
 
     def close(self) -> None:
         """Terminate the running instances of the program; keep the cached replies."""
         self.pool.close()
 
-    def forget(self) -> None:
+    def clear(self) -> None:
         """Drop all cached replies, so that the next run begins with `init` again."""
-        self.steps, self._roots, self._replies, self._twins, self._lines = {}, {}, {}, {}, {None: TIMER}
+        self.steps, self._roots, self._replies, self._representatives, self._lines = {}, {}, {}, {}, {None: TIMER_LINE}
 
     def root(self, me: int, processes: int) -> Node:
         """Return the state of process `me` after `init`."""
 
-        def take(request: Request, line: bytes) -> None:
-            reply = self._parsed(line)
+        def handle_reply(request: Request, line: bytes) -> None:
+            reply = self._parse_and_cache(line)
             if reply.packets or reply.delivered:
                 advice = 'answer init with {"timer": true}, and send the first packets when the timer fires'
-                raise Breach("sent or delivered something at its start", advice)
-            self._roots[me, processes] = self._kind(me, processes, None, None, request.line, reply)
+                raise ProtocolViolation("sent or delivered something at its start", advice)
+            self._roots[me, processes] = self._node_class(me, processes, None, None, request.line, reply)
 
         if (me, processes) not in self._roots:
-            self._ask([Request(me, None, None, init_line(me, processes))], take)
+            self._send_requests([Request(me, None, None, init_line(me, processes))], handle_reply)
         return self._roots[me, processes]
 
     def step(self, node: Node, event: Input) -> Step:
         """Return the step that the program takes on the input `event` in the state `node`."""
         step = self.steps.get((id(node), event))
         if step is None:
-            self._ask([self._request(node, event)], self._take)
+            self._send_requests([self._make_request(node, event)], self._handle_reply)
             step = self.steps[id(node), event]
         return step
 
-    def ask_ahead(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
+    def prefetch(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
         """Request many steps in one batch, so that `step` finds them in the cache.
 
         If states are merged, one other node with the same `state` gets each input too, and must give the same reply.
         """
-        pairs = [(n, self._twins[n], e) for n, e in wanted if self._twins.get(n, n) is not n] if self._twins else []
+        pairs = (
+            [(n, self._representatives[n], e) for n, e in wanted if self._representatives.get(n, n) is not n]
+            if self._representatives
+            else []
+        )
         asked = {(id(node), event): node for node, event in (*wanted, *(pair[1:] for pair in pairs))}
-        requests = [self._request(node, key[1]) for key, node in asked.items() if key not in self.steps]
-        if requests and _is_endless(requests[-1].before):
+        requests = [self._make_request(node, key[1]) for key, node in asked.items() if key not in self.steps]
+        if requests and _is_livelocked(requests[-1].before):
             advice = "do its packets cause each other without end? With --merge-states such a circle closes"
-            raise reported(self.command, Breach("still transmits, and delivers nothing new,", advice), requests[-1])
-        self.pool.ask(requests, self._take, interrupted)
+            raise build_program_error(
+                self.command, ProtocolViolation("still transmits, and delivers nothing new,", advice), requests[-1]
+            )
+        self.pool.run_requests(requests, self._handle_reply, interrupted)
         if not interrupted():
             for node, twin, event in pairs:
-                self._require_alike(node, twin, event)
+                self._require_same_reply(node, twin, event)
 
-    def ask_again(self, important: Iterable[Node] = ()) -> None:
+    def recheck_determinism(self, important: Iterable[Node] = ()) -> None:
         """Have a fresh instance of the program repeat, after a delay, the `important` states and a sample of all."""
         steps = list(self.steps.values())
-        sample = [*steps[:ASKED_AGAIN], *steps[ASKED_AGAIN :: 1 + len(steps) // ASKED_AGAIN]]
+        sample = [*steps[:RECHECK_SAMPLE_SIZE], *steps[RECHECK_SAMPLE_SIZE :: 1 + len(steps) // RECHECK_SAMPLE_SIZE]]
         nodes = [*important, *(node_of(step) for step in reversed(sample))]
         first = {(id(node.parent), node.line): node.reply.line for node in nodes}
         self.close()
-        time.sleep(max(0.0, self._first_answered + LATER - time.monotonic()))
+        time.sleep(max(0.0, self._first_replies_time + RECHECK_DELAY_SECONDS - time.monotonic()))
         requests = [Request.leading_to(node) for node in nodes]
-        self.pool.ask(requests, lambda request, line: require_same(first[id(request.before), request.line], line))
+        self.pool.run_requests(
+            requests, lambda request, line: require_same_reply(first[id(request.before), request.line], line)
+        )
 
     def require_known_messages(self) -> None:
         """Raise ProgramError for the first delivery of a message that no packet can have brought.
@@ -112,20 +129,22 @@ class Answers:
             here = known[id(node)] = known.get(id(node.parent), set()) | new
             for message in step.delivered:
                 if message[:2] not in here:
-                    raise reported(self.command, never_got("delivered", message[:2]), Request.leading_to(node))
+                    raise build_program_error(
+                        self.command, unknown_message_violation("delivered", message[:2]), Request.leading_to(node)
+                    )
             for packet in step.packets:
                 if isinstance(packet, Packet):
                     brings.setdefault(packet, set()).update(here)
 
     @property
-    def has_own_packets(self) -> bool:
+    def sends_extra_packets(self) -> bool:
         """Whether the program has transmitted in response to an input other than a send."""
         return any(step.packets and not isinstance(event, Message) for (_, event), step in self.steps.items())
 
-    def _ask(self, requests: Sequence[Request], take: Take) -> None:
-        self.pool.ask(requests, take)
+    def _send_requests(self, requests: Sequence[Request], on_reply: ReplyHandler) -> None:
+        self.pool.run_requests(requests, on_reply)
 
-    def _request(self, node: Node, event: Input) -> Request:
+    def _make_request(self, node: Node, event: Input) -> Request:
         line = self._lines.get(event)
         if line is None:
             assert event is not None
@@ -133,45 +152,47 @@ class Answers:
             self._lines[event] = line
         return Request(node.me, node, event, line)
 
-    def _parsed(self, line: bytes) -> Reply:
+    def _parse_and_cache(self, line: bytes) -> Reply:
         reply = self._replies[line] = parse_reply(line)
         self.sets_timers |= bool(reply.timer)
         return reply
 
-    def _take(self, request: Request, line: bytes) -> None:
+    def _handle_reply(self, request: Request, line: bytes) -> None:
         me, before, event, asked = request
         assert before is not None
-        reply = self._replies.get(line) or self._parsed(line)
-        node = self._kind(me, before.processes, before, event, asked, reply)
+        reply = self._replies.get(line) or self._parse_and_cache(line)
+        node = self._node_class(me, before.processes, before, event, asked, reply)
         self._note_multicasts(node)
-        step = step_to(node)
-        if self._kind is MergingNode:
+        step = build_step(node)
+        if self._node_class is MergingNode:
             if reply.state is None:
-                raise Breach('answered without "state"', "--merge-states needs the whole state in every answer")
-            self._twins[node] = node
+                raise ProtocolViolation(
+                    'answered without "state"', "--merge-states needs the whole state in every answer"
+                )
+            self._representatives[node] = node
         self.steps[id(before), event] = step
-        if len(self.steps) <= ASKED_AGAIN:
-            self._first_answered = time.monotonic()
+        if len(self.steps) <= RECHECK_SAMPLE_SIZE:
+            self._first_replies_time = time.monotonic()
 
     def _note_multicasts(self, node: Node) -> None:
         note_multicasts(node)
 
-    def _require_alike(self, node: Node, twin: Node, event: Input) -> None:
+    def _require_same_reply(self, node: Node, twin: Node, event: Input) -> None:
         one, other = node_of(self.step(node, event)), node_of(self.step(twin, event))
-        if not same_json(one.reply.line, other.reply.line):
+        if not is_same_json(one.reply.line, other.reply.line):
             first, then = Request.leading_to(one), Request.leading_to(other)
-            did = f'answered differently in the same "state" ({contrasted(one.reply.line, other.reply.line)})'
-            advice = f"and after: {then.in_words()}. Put all that it remembers into the state, or omit --merge-states"
-            raise reported(self.command, Breach(did, advice), first, first.lines() + then.lines())
+            did = f'answered differently in the same "state" ({format_reply_pair(one.reply.line, other.reply.line)})'
+            advice = f"and after: {then.describe()}. Put all that it remembers into the state, or omit --merge-states"
+            raise build_program_error(self.command, ProtocolViolation(did, advice), first, first.lines() + then.lines())
 
 
-class LiveAnswers(Answers):
+class LiveReplies(ReplyCache):
     """Replies for a single run, with one instance per process. No input is repeated, so the program may be random."""
 
-    def __init__(self, command: str, start: Callable[[], Child]) -> None:
+    def __init__(self, command: str, start: Callable[[], ChildProcess]) -> None:
         super().__init__(command, start, merge_states=False)
         self._start = start
-        self._children: dict[int, Child] = {}
+        self._children: dict[int, ChildProcess] = {}
 
     def close(self) -> None:
         """Terminate the instances of the program."""
@@ -181,26 +202,28 @@ class LiveAnswers(Answers):
     def _note_multicasts(self, node: Node) -> None:
         """Do nothing: a simulation knows the destinations of all messages, and these sets would grow with the run."""
 
-    def _ask(self, requests: Sequence[Request], take: Take) -> None:
+    def _send_requests(self, requests: Sequence[Request], on_reply: ReplyHandler) -> None:
         for request in requests:
             if request.me not in self._children:
                 self._children[request.me] = self._start()
             child = self._children[request.me]
             try:
-                take(request, child.ask(request.line))
+                on_reply(request, child.request(request.line))
                 if child.lines:
-                    raise surplus(child.lines[0])
-            except Breach as breach:
-                raise reported(self.command, breach, request) from None
+                    raise extra_line_violation(child.lines[0])
+            except ProtocolViolation as breach:
+                raise build_program_error(self.command, breach, request) from None
 
 
-def _is_endless(node: Node | None) -> bool:
+def _is_livelocked(node: Node | None) -> bool:
     """Return whether a long sequence of inputs without a send or a new delivery, but with packets, led to `node`."""
-    if node is None or len(path := node.path()) <= (most := MOST_IDLE + node.processes**2):
+    if node is None or len(path := node.path()) <= (window := MAX_IDLE_INPUTS + node.processes**2):
         return False
-    old = {message for earlier in path[:-most] for message in earlier.reply.delivered}
-    is_idle = all(not isinstance(last.event, Message) and old.issuperset(last.reply.delivered) for last in path[-most:])
-    return is_idle and sum(len(last.reply.packets) for last in path[-most:] if last.event is not None) >= most // 2
+    old = {message for earlier in path[:-window] for message in earlier.reply.delivered}
+    is_idle = all(
+        not isinstance(last.event, Message) and old.issuperset(last.reply.delivered) for last in path[-window:]
+    )
+    return is_idle and sum(len(last.reply.packets) for last in path[-window:] if last.event is not None) >= window // 2
 
 
 def node_of(step: Step) -> Node:

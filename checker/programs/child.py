@@ -13,24 +13,24 @@ from contextlib import suppress
 
 from .. import portable
 from ..errors import SpecificationError
-from .protocol import Breach, quoted, require_short
+from .protocol import ProtocolViolation, excerpt, require_short
 
-KEPT_LOG = 8192
+STDERR_TAIL_BYTES = 8192
 """The number of bytes kept from the end of standard error."""
-READ = 1 << 16
-SLOW_START = 5
+READ_BYTES = 1 << 16
+MAX_STARTUP_RENEWALS = 5
 """How often the timeout for the first reply is renewed while the program is busy, perhaps compiling itself."""
 
 
-class Ended(Breach):
+class ProgramExited(ProtocolViolation):
     """The program exited, or closed its output, before it had replied."""
 
 
-class Silent(Breach):
+class ReplyTimeout(ProtocolViolation):
     """The program did not reply in time."""
 
 
-class Child:
+class ChildProcess:
     """A running instance of the program. `lines` are its output lines that have not been consumed yet.
 
     It is killed, with its descendants, by `close`, when this object is garbage-collected, or when Python exits.
@@ -47,17 +47,17 @@ class Child:
                 'such as "python3 node.py" or "./node" (no shell reads it)'
             ) from None
         assert process.stdin and process.stdout and process.stderr
-        self._process, self._limit = process, answer_limit
+        self._process, self._timeout = process, answer_limit
         self.close = weakref.finalize(self, _kill, process, os.getpid())
         self._input, self._output, self._errors = (s.fileno() for s in (process.stdin, process.stdout, process.stderr))
         for descriptor in (self._input, self._output, self._errors):
-            portable.never_block(descriptor)
+            portable.set_nonblocking(descriptor)
         self.readable = [self._output, self._errors]
         self.lines: list[bytes] = []
         self._unwritten = bytearray()
-        self._partial = self._log = b""
+        self._partial = self._stderr_tail = b""
         self._silent_since: float | None = None
-        self._renewals = SLOW_START
+        self._renewals = MAX_STARTUP_RENEWALS
 
     @property
     def writable(self) -> list[int]:
@@ -77,7 +77,7 @@ class Child:
 
     def read(self) -> bool:
         """Add what the program has printed to `lines`, without empty lines. Returns whether there is a new line."""
-        self._read_log()
+        self._read_stderr()
         *lines, self._partial = (self._partial + self._read(self._output).replace(b"\r", b"")).split(b"\n")
         count = len(self.lines)
         self.lines += filter(None, lines)
@@ -90,18 +90,18 @@ class Child:
         require_short(self._partial)
         now = time.monotonic()
         self._silent_since = self._silent_since or now
-        is_late = now - self._silent_since > self._limit
+        is_late = now - self._silent_since > self._timeout
         if self._output not in self.readable or (is_late and self._process.poll() is not None):
-            raise self._ended()
+            raise self._exit_error()
         if is_late and self._renewals and (self._is_computing() or self._has_output()):
             self._silent_since, self._renewals = None, self._renewals - 1
         elif is_late:
             advice = "answer every input with one line and flush it, or allow more time with --answer-limit"
             if self._partial:
-                advice = f"it printed '{quoted(self._partial)}' without ending the line"
-            raise Silent(f"gave no answer in {self._limit:g} s", advice)
+                advice = f"it printed '{excerpt(self._partial)}' without ending the line"
+            raise ReplyTimeout(f"gave no answer in {self._timeout:g} s", advice)
 
-    def ask(self, line: bytes) -> bytes:
+    def request(self, line: bytes) -> bytes:
         """Write one input line and wait for the reply. Raises `ProtocolViolation`."""
         self.write(line + b"\n")
         while not self.lines:
@@ -132,33 +132,35 @@ class Child:
         if descriptor not in self.readable:
             return b""
         try:
-            data = os.read(descriptor, READ)
+            data = os.read(descriptor, READ_BYTES)
         except BlockingIOError:
             return b""
         if not data:
             self.readable.remove(descriptor)
         return data
 
-    def _read_log(self) -> None:
+    def _read_stderr(self) -> None:
         if data := self._read(self._errors):
-            self._log = (self._log + data)[-KEPT_LOG:]
+            self._stderr_tail = (self._stderr_tail + data)[-STDERR_TAIL_BYTES:]
 
-    def _ended(self) -> Ended:
+    def _exit_error(self) -> ProgramExited:
         try:
-            code = self._process.wait(self._limit)
+            code = self._process.wait(self._timeout)
         except subprocess.TimeoutExpired:
-            return Ended("closed its standard output", "it must go on answering until its input ends")
+            return ProgramExited("closed its standard output", "it must go on answering until its input ends")
         how = f"exit code {code}"
         with suppress(ValueError):
             how = f"signal {signal.Signals(-code).name}"
-        self._read_log()
-        lines = [line for line in self._log.splitlines() if line.strip()]
+        self._read_stderr()
+        lines = [line for line in self._stderr_tail.splitlines() if line.strip()]
         causes = [line for line in lines if re.match(rb"(?i)(?!\s).*(error|exception|panic)", line)] or lines
         advice = "it must go on answering until its input ends"
-        return Ended(f"ended ({how})", f"its standard error says '{quoted(causes[-1], 200)}'" if causes else advice)
+        return ProgramExited(
+            f"ended ({how})", f"its standard error says '{excerpt(causes[-1], 200)}'" if causes else advice
+        )
 
 
 def _kill(process: subprocess.Popen[bytes], owner: int) -> None:
     if os.getpid() == owner:  # a forked copy of precede leaves the program to the original
         with process:
-            portable.kill_group(process)
+            portable.kill_process_group(process)

@@ -14,15 +14,15 @@ from pathlib import Path
 from precede.models import Message, Model, Packet, Signal, Step
 
 from ..errors import UsageError
-from .answers import Answers, LiveAnswers
-from .child import Child
+from .answers import LiveReplies, ReplyCache
+from .child import ChildProcess
 from .nodes import Input, Node
 
-NAME = "program"
+PROGRAM_MODEL_NAME = "program"
 """The model name that results and traces use for a program."""
-ANSWER_LIMIT = 5.0
-TIMERS = 1
-MOST_TIMERS = 1000
+DEFAULT_REPLY_TIMEOUT = 5.0
+DEFAULT_TIMERS = 1
+MAX_TIMERS = 1000
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,8 +40,8 @@ class Program(Model):
 
     command: str
     merge_states: bool = False
-    timers: int = TIMERS
-    answer_limit: float = ANSWER_LIMIT
+    timers: int = DEFAULT_TIMERS
+    answer_limit: float = DEFAULT_REPLY_TIMEOUT
 
     @property
     def title(self) -> str:  # type: ignore[override]
@@ -60,9 +60,9 @@ class Program(Model):
         return words
 
     @cached_property
-    def answers(self) -> Answers:
+    def answers(self) -> ReplyCache:
         """The cache of the program's replies."""
-        return Answers(self.command, partial(Child, self.words, self.answer_limit), self.merge_states)
+        return ReplyCache(self.command, partial(ChildProcess, self.words, self.answer_limit), self.merge_states)
 
     @cached_property
     def digest(self) -> str:
@@ -103,7 +103,7 @@ class Program(Model):
 
     def ask_ahead(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
         """Prefetch the replies to these (state, input) pairs in one batch, which is much faster than one by one."""
-        self.answers.ask_ahead([pair for pair in wanted if pair[1] is not None or self.may_fire(pair[0])], interrupted)
+        self.answers.prefetch([pair for pair in wanted if pair[1] is not None or self.may_fire(pair[0])], interrupted)
 
     def may_fire(self, state: Node) -> bool:
         """Return whether the timer is set, and the bound `timers` lets it fire."""
@@ -122,12 +122,12 @@ class LiveProgram(Program):
     """A program in one simulated run, where each state gets only one next input."""
 
     @cached_property
-    def answers(self) -> Answers:
+    def answers(self) -> ReplyCache:
         """The program's replies, from one running instance for each process."""
-        return LiveAnswers(self.command, partial(Child, self.words, self.answer_limit))
+        return LiveReplies(self.command, partial(ChildProcess, self.words, self.answer_limit))
 
 
-def program_of(
+def build_program(
     program: str | os.PathLike[str] | Sequence[str | os.PathLike[str]] | None,
     merge_states: bool = False,
     timers: int | None = None,
@@ -140,10 +140,12 @@ def program_of(
             if value is not None:
                 raise UsageError(f"{option} is about a program: give --program COMMAND")
         return None
-    if timers is not None and not 0 <= timers <= MOST_TIMERS:
-        raise UsageError(f"--timers {timers}: give 0 to {MOST_TIMERS}")
+    if timers is not None and not 0 <= timers <= MAX_TIMERS:
+        raise UsageError(f"--timers {timers}: give 0 to {MAX_TIMERS}")
     if answer_limit is not None and not answer_limit > 0:
         raise UsageError(f"--answer-limit {answer_limit}: give a positive number of seconds")
     if not isinstance(program, str):
         program = shlex.join(map(str, [Path(program).absolute()] if isinstance(program, os.PathLike) else program))
-    return Program(program, merge_states, TIMERS if timers is None else timers, answer_limit or ANSWER_LIMIT)
+    return Program(
+        program, merge_states, DEFAULT_TIMERS if timers is None else timers, answer_limit or DEFAULT_REPLY_TIMEOUT
+    )

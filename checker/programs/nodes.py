@@ -75,9 +75,9 @@ class Node:
         """Return the fields for a trace: the messages sent, received and delivered, and the program's own `state`."""
         path = self.path()
         fields: dict[str, Any] = {
-            "sent": [_name(node.event) for node in path if isinstance(node.event, Message)],
-            "received": [_name(node.event.message) for node in path if isinstance(node.event, Packet)],
-            "delivered": [_name(message) for node in path for message in node.reply.delivered],
+            "sent": [_format_id(node.event) for node in path if isinstance(node.event, Message)],
+            "received": [_format_id(node.event.message) for node in path if isinstance(node.event, Packet)],
+            "delivered": [_format_id(message) for node in path for message in node.reply.delivered],
         }
         if any(node.timer for node in path):
             fields["timer"] = "set" if self.timer else "not set"
@@ -104,16 +104,16 @@ class MergingNode(Node):
         return hash(self._key())
 
 
-def in_words(event: Input) -> str:
+def describe_input(event: Input) -> str:
     """Describe an input in a few words, such as "receive 2.1 from 2"."""
     if isinstance(event, Message):
-        return f"send {_name(event)}"
+        return f"send {_format_id(event)}"
     if event is None:
         return "timer"
-    return f"receive {_name(event.message) if isinstance(event, Packet) else 'a packet'} from {event.sender}"
+    return f"receive {_format_id(event.message) if isinstance(event, Packet) else 'a packet'} from {event.sender}"
 
 
-def _name(message: Message | tuple[int, int]) -> str:
+def _format_id(message: Message | tuple[int, int]) -> str:
     return f"{message[0]}.{message[1]}"
 
 
@@ -134,8 +134,8 @@ class Request(NamedTuple):
         """Return all input lines from `init` on, including this one."""
         return [*(node.line for node in (self.before.path() if self.before else ())), self.line]
 
-    def in_words(self, most: int = 8) -> str:
+    def describe(self, limit: int = 8) -> str:
         """Describe the last `limit` inputs up to this one, such as "init as process 1, send 1.1"."""
         events = [*(node.event for node in self.before.path()[1:]), self.event] if self.before else []
-        skipped = [f"{len(events) - most} more inputs"] if len(events) > most else []
-        return ", ".join([f"init as process {self.me}", *skipped, *map(in_words, events[-most:])])
+        skipped = [f"{len(events) - limit} more inputs"] if len(events) > limit else []
+        return ", ".join([f"init as process {self.me}", *skipped, *map(describe_input, events[-limit:])])

@@ -8,12 +8,12 @@ from functools import cached_property
 from itertools import takewhile
 from typing import NamedTuple, NoReturn
 
-from .answers import Answers
+from .answers import ReplyCache
 from .failures import ProgramError
 from .model import Program
 from .nodes import Node, Request
-from .pool import Take
-from .protocol import Breach
+from .pool import ReplyHandler
+from .protocol import ProtocolViolation
 
 _INIT = '{"type":"init"'
 _UNRECORDED = b'{"state":"not recorded"}'
@@ -37,12 +37,12 @@ class Recording(NamedTuple):
     exchanges: tuple[Exchange, ...]
 
 
-def recording_of(program: Program, states: Iterable[Iterable[object]]) -> Recording:
+def record_program(program: Program, states: Iterable[Iterable[object]]) -> Recording:
     """Build the recording of a run. `states` has the initial states, and then the new states of each step."""
-    return Recording(program.command, program.merge_states, program.timers, tuple(_exchanges(states)))
+    return Recording(program.command, program.merge_states, program.timers, tuple(_collect_exchanges(states)))
 
 
-def _exchanges(states: Iterable[Iterable[object]]) -> Iterator[Exchange]:
+def _collect_exchanges(states: Iterable[Iterable[object]]) -> Iterator[Exchange]:
     latest: dict[int, Node] = {}
     for number, made in enumerate(states):
         for node in made:
@@ -67,9 +67,9 @@ class RecordedProgram(Program):
         return cls(recording.command, recording.merge_states, recording.timers, exchanges=recording.exchanges)
 
     @cached_property
-    def answers(self) -> Answers:
+    def answers(self) -> ReplyCache:
         """The recorded replies."""
-        return _RecordedAnswers(self)
+        return _RecordedReplies(self)
 
     @cached_property
     def digest(self) -> str:
@@ -77,26 +77,26 @@ class RecordedProgram(Program):
         return ""
 
 
-class _RecordedAnswers(Answers):
+class _RecordedReplies(ReplyCache):
     def __init__(self, program: RecordedProgram) -> None:
-        super().__init__(program.command, _never_started, program.merge_states)
-        self._next: dict[tuple[int, bytes], tuple[int, bytes]] = {}
+        super().__init__(program.command, _refuse_to_start, program.merge_states)
+        self._transitions: dict[tuple[int, bytes], tuple[int, bytes]] = {}
         """Maps (number of the previous exchange or 0, next input) to the number and the reply of the next exchange."""
         latest: dict[int, int] = {}
         for number, (_, process, input, answer) in enumerate(program.exchanges, 1):
             key = 0 if input.startswith(_INIT) else latest.get(process, 0), input.encode(errors="replace")
-            latest[process], _ = self._next.setdefault(key, (number, answer.encode(errors="replace")))
+            latest[process], _ = self._transitions.setdefault(key, (number, answer.encode(errors="replace")))
 
-    def _ask(self, requests: Sequence[Request], take: Take) -> None:
+    def _send_requests(self, requests: Sequence[Request], on_reply: ReplyHandler) -> None:
         for request in requests:
             number, answer = 0, _UNRECORDED
             for line in request.lines():
-                number, answer = self._next.get((number, line), (-1, _UNRECORDED))
+                number, answer = self._transitions.get((number, line), (-1, _UNRECORDED))
             try:
-                take(request, answer)
-            except Breach as breach:
-                raise ProgramError(f"in the trace the program {breach.did}") from None
+                on_reply(request, answer)
+            except ProtocolViolation as breach:
+                raise ProgramError(f"in the trace the program {breach.what}") from None
 
 
-def _never_started() -> NoReturn:
+def _refuse_to_start() -> NoReturn:
     raise ProgramError("a program is not run because a trace names it: give --program COMMAND")

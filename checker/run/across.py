@@ -21,7 +21,7 @@ class Inversion(NamedTuple):
     second: Message
 
 
-class Gap(NamedTuple):
+class Disagreement(NamedTuple):
     """Process `has` has delivered `message`, but its destination `lacks` has not."""
 
     has: int
@@ -38,7 +38,7 @@ def common_messages(deliveries: Deliveries) -> Iterator[tuple[int, int, list[Mes
         yield p, q, [m for m in here if m in there], [m for m in there if m in here]
 
 
-def inversion(deliveries: Deliveries) -> Inversion | None:
+def find_inversion(deliveries: Deliveries) -> Inversion | None:
     """Find two messages that two processes deliver in opposite orders; return None if TotalOrder holds."""
     for p, q, here, there in common_messages(deliveries):
         for first, second in zip(here, there, strict=True):
@@ -47,7 +47,7 @@ def inversion(deliveries: Deliveries) -> Inversion | None:
     return None
 
 
-def gap(deliveries: Deliveries, down: Sequence[int]) -> Gap | None:
+def find_disagreement(deliveries: Deliveries, down: Sequence[int]) -> Disagreement | None:
     """Find a message that one process has delivered, but a destination that is not `down` has not; else None.
 
     This violates Agreement if the state is quiescent.
@@ -56,5 +56,5 @@ def gap(deliveries: Deliveries, down: Sequence[int]) -> Gap | None:
         for message in delivered:
             for d in sorted(message.dests):
                 if d not in down and message not in deliveries[d - 1]:
-                    return Gap(p, d, message)
+                    return Disagreement(p, d, message)
     return None

@@ -13,7 +13,7 @@ from precede.models import Message, Packet, Signal, State, Step
 from ..errors import ModelError
 from ..history import MessageId, Past, Sent
 from ..identity import freeze
-from ..incarnations import can_mean
+from ..incarnations import can_refer_to
 
 Copy = tuple[MessageId | None, int]
 """(message, destination) of a packet in transit; the message is None for a signal (control message)."""
@@ -45,7 +45,7 @@ class Transit(NamedTuple):
         return freeze(self.packet), self.sent
 
 
-class Local(NamedTuple):
+class LocalState(NamedTuple):
     """One process: its model state (None while it is down), its causal past, the messages that it has received but not
     delivered (`held`), and its number of sends in total (`sent`) and before its last restart (`earlier`)."""
 
@@ -61,11 +61,11 @@ class Local(NamedTuple):
         """A hashable value that is equal for identical process states only."""
         return freeze(self.state), *self[1:]
 
-    def crashed(self) -> Local:
+    def after_crash(self) -> LocalState:
         """Return the process after a crash, which loses its model state and its held messages."""
         return self._replace(state=None, held=frozenset(), down=True)
 
-    def restarted(self, state: State) -> Local:
+    def after_restart(self, state: State) -> LocalState:
         """Return the process after a restart in `state`. The model numbers its messages from 1 again."""
         return self._replace(state=state, earlier=self.sent, down=False)
 
@@ -73,93 +73,97 @@ class Local(NamedTuple):
 class Effect(NamedTuple):
     """The effect of one model step at one process. `violated` names the properties that its deliveries violate."""
 
-    local: Local
+    local: LocalState
     transmitted: tuple[Transit, ...]
     delivered: tuple[Message, ...]
-    wrong: frozenset[str]
+    violated: frozenset[str]
 
 
-def after_send(local: Local, step: Step, message: Message, takes_own: bool = False) -> Effect:
+def after_send(local: LocalState, step: Step, message: Message, takes_own: bool = False) -> Effect:
     """Return the effect of sending `message`, which has the checker's numbering. With `takes_own` (--self at-send) the
     sender's own copy arrives in the same step, unless the step leaves it in transit."""
-    _require_earlier(local, message.sender, step)
+    _require_valid_dependency(local, message.sender, step)
     sent = Sent(message, local.past, step.depends_on, local.earlier)
     past = local.past.after_send(message, step.depends_on, local.earlier)
     me, held = message.sender, local.held
-    left = (p for p in step.packets if isinstance(p, Packet) and p.to == me and can_mean(p.message, sent, me))
-    if takes_own and me in message.dests and not any(left):
+    own_in_transit = (
+        p for p in step.packets if isinstance(p, Packet) and p.to == me and can_refer_to(p.message, sent, me)
+    )
+    if takes_own and me in message.dests and not any(own_in_transit):
         held |= {sent}
-    return _after(local._replace(past=past, sent=message.number, held=held), me, step, sent, None, is_send=True)
+    return _apply_step(local._replace(past=past, sent=message.number, held=held), me, step, sent, None, is_send=True)
 
 
-def after_receive(local: Local, process: int, step: Step, sent: Sent | None) -> Effect:
+def after_receive(local: LocalState, process: int, step: Step, sent: Sent | None) -> Effect:
     """Return the effect of receiving a packet with the message `sent`, or a signal if that is None."""
-    _require_earlier(local, process, step)
+    _require_valid_dependency(local, process, step)
     if sent and process in sent.message.dests:
         local = local._replace(held=local.held | {sent})
-    return _after(local, process, step, sent, step.depends_on)
+    return _apply_step(local, process, step, sent, step.depends_on)
 
 
-def after_internal(local: Local, process: int, step: Step) -> Effect:
+def after_internal(local: LocalState, process: int, step: Step) -> Effect:
     """Return the effect of an internal step. Under semantic order the step is recorded as an event."""
-    _require_earlier(local, process, step)
+    _require_valid_dependency(local, process, step)
     if step.depends_on is not None:
         local = local._replace(past=local.past.after_internal(step.depends_on))
-    return _after(local, process, step, None, step.depends_on)
+    return _apply_step(local, process, step, None, step.depends_on)
 
 
-def _require_earlier(local: Local, process: int, step: Step) -> None:
+def _require_valid_dependency(local: LocalState, process: int, step: Step) -> None:
     if step.depends_on and step.depends_on > len(local.past.events):
         raise ModelError(f"process {process} depends on an event that has not happened there yet")
 
 
-def is_due(sent: Sent, here: Past, process: int) -> bool:
+def is_deliverable(sent: Sent, here: Past, process: int) -> bool:
     """Return whether `process`, whose causal past is `here`, has delivered all that must precede `sent`."""
     return sent.must_precede() & sent.past.to(process) <= here.delivered_at(process)
 
 
-def _after(
-    local: Local, process: int, step: Step, sent: Sent | None, depends_on: int | None, is_send: bool = False
+def _apply_step(
+    local: LocalState, process: int, step: Step, sent: Sent | None, depends_on: int | None, is_send: bool = False
 ) -> Effect:
     known = [sent] if sent else []
     for group in (local.held, [*local.past.sent, *(sent.past.sent if sent else ())]):
         known += sorted(group, key=lambda s: s.id, reverse=True)
-    past, wrong, delivered = local.past, set(), []
+    past, violated, delivered = local.past, set(), []
     for message in step.delivered:
-        candidates = _candidates(message, known, process, "delivers")
-        found = candidates[0] if is_send else _delivered_one(candidates, sent, local.held, past, process)
+        candidates = _matching_sends(message, known, process, "delivers")
+        found = candidates[0] if is_send else _choose_delivered_send(candidates, sent, local.held, past, process)
         delivered.append(found.message)
         is_stray = process not in found.message.dests
         if is_stray and found.message.number > local.earlier:
             raise ModelError(f"process {process} delivers its own message, which is not addressed to it")
         if is_stray or (found.id, process) in past.delivered:
-            wrong.add("Integrity")
-        elif not is_due(found, past, process):
-            wrong.add("CausalOrder")
+            violated.add("Integrity")
+        elif not is_deliverable(found, past, process):
+            violated.add("CausalOrder")
         past = past.after_delivery(found, process, depends_on)
     held = frozenset(s for s in local.held if (s.id, process) not in past.delivered)
     transmitted = tuple(
-        Transit(packet, _candidates(packet.message, known, process, "transmits")[0])
+        Transit(packet, _matching_sends(packet.message, known, process, "transmits")[0])
         if isinstance(packet, Packet)
         else Transit(packet, None)
         for packet in sorted(step.packets, key=lambda packet: packet.to)
     )
     new = local._replace(state=step.state, past=past, held=held)
-    return Effect(new, transmitted, tuple(delivered), frozenset(wrong))
+    return Effect(new, transmitted, tuple(delivered), frozenset(violated))
 
 
-def _candidates(message: Message, known: Sequence[Sent], process: int, does: str) -> list[Sent]:
+def _matching_sends(message: Message, known: Sequence[Sent], process: int, verb: str) -> list[Sent]:
     """Return the sends that `message` can refer to, in the order of `known`. Raises ModelError if there is none."""
-    found = [sent for sent in known if can_mean(message, sent, process)]
+    found = [sent for sent in known if can_refer_to(message, sent, process)]
     if not found:
         raise ModelError(
-            f"process {process} {does} {message.sender}.{message.number}, which it neither sends nor takes in this "
+            f"process {process} {verb} {message.sender}.{message.number}, which it neither sends nor takes in this "
             "step, which has not arrived there, and which does not lie in its causal past"
         )
     return found
 
 
-def _delivered_one(candidates: list[Sent], current: Sent | None, held: frozenset[Sent], past: Past, at: int) -> Sent:
+def _choose_delivered_send(
+    candidates: list[Sent], current: Sent | None, held: frozenset[Sent], past: Past, at: int
+) -> Sent:
     """Choose the send that a delivery refers to. Only an untagged message after a restart has several candidates."""
     arrived = {sent.id for sent in held}
 

@@ -7,48 +7,48 @@ from typing import Any
 
 from precede.models import Message, Packet, Signal
 
-from ..event_text import name
+from ..event_text import format_message_id
 from ..history import Past
 from ..loading.user_code import raise_if_stop
-from ..programs.protocol import quoted
-from ..properties import KINDS, UserProperty, as_given
+from ..programs.protocol import excerpt
+from ..properties import PARAMETERS_BY_KIND, UserProperty, decode_program_value
 
-LONGEST = 300
+MAX_VALUE_CHARS = 300
 """The maximum number of characters shown of one value, or of one process's part of it."""
 
 
-def refusal(item: UserProperty, values: Mapping[str, Any]) -> str:
+def explain_user_violation(item: UserProperty, values: Mapping[str, Any]) -> str:
     """Explain in one line that a user property returned False: its docstring, the process and the arguments."""
     text = f"{item.name} does not hold"
     text += f" at process {values['process']}" if "process" in values else ""
-    text += f' ("{_short(item.words)}")' if item.words else ""
+    text += f' ("{_truncate(item.words)}")' if item.words else ""
     seen = []
-    for parameter in KINDS[item.kind]:
+    for parameter in PARAMETERS_BY_KIND[item.kind]:
         if parameter in item.needs - {"model", "process"}:
-            value = as_given(values[parameter])
+            value = decode_program_value(values[parameter])
             if item.kind == "global":
-                parts = (f"{_short(_shown(part))} at process {p}" for p, part in enumerate(value, 1))
+                parts = (f"{_truncate(_format_value(part))} at process {p}" for p, part in enumerate(value, 1))
                 seen.append(f"{parameter} = {', '.join(parts)}")
             else:
-                seen.append(f"{parameter} = {_short(_shown(value))}")
+                seen.append(f"{parameter} = {_truncate(_format_value(value))}")
     return f"{text}; it saw {'; '.join(seen)}" if seen else text
 
 
-def _shown(value: Any) -> str:
+def _format_value(value: Any) -> str:
     if isinstance(value, Message):
-        return name(value[:2])
+        return format_message_id(value[:2])
     if isinstance(value, Packet | Signal):
-        what = name(value.message[:2]) if isinstance(value, Packet) else "a signal"
-        return f"{what} from {value.sender} to {value.to} with {_shown(value.control)}"
+        what = format_message_id(value.message[:2]) if isinstance(value, Packet) else "a signal"
+        return f"{what} from {value.sender} to {value.to} with {_format_value(value.control)}"
     if isinstance(value, Past):
-        sent = ", ".join(map(name, sorted(each.id for each in value.sent)))
-        delivered = ", ".join(f"{name(message)} at {at}" for message, at in sorted(value.delivered))
+        sent = ", ".join(map(format_message_id, sorted(each.id for each in value.sent)))
+        delivered = ", ".join(f"{format_message_id(message)} at {at}" for message, at in sorted(value.delivered))
         return f"(sent {{{sent}}}, delivered {{{delivered}}})"
     if isinstance(value, frozenset):
-        return f"{{{', '.join(sorted(map(_shown, value)))}}}"
+        return f"{{{', '.join(sorted(map(_format_value, value)))}}}"
     if isinstance(value, tuple):
         fields = [f"{field}=" for field in getattr(value, "_fields", ())] or [""] * len(value)
-        return f"({', '.join(field + _shown(part) for field, part in zip(fields, value, strict=True))})"
+        return f"({', '.join(field + _format_value(part) for field, part in zip(fields, value, strict=True))})"
     try:
         return repr(value)
     except BaseException as error:
@@ -56,5 +56,5 @@ def _shown(value: Any) -> str:
         return type(value).__name__
 
 
-def _short(text: str) -> str:
-    return quoted(text, LONGEST)
+def _truncate(text: str) -> str:
+    return excerpt(text, MAX_VALUE_CHARS)

@@ -17,15 +17,15 @@ from precede.models import Joint, Message, Packet, State, Step
 from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..errors import ConfigurationError
-from ..event_text import name, name_or_signal
+from ..event_text import format_message_id, format_message_or_signal
 from ..history import MessageId, Past
 from ..programs import Node
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
-from ..scenario import Scenario, must_be_delivered, must_have_arrived, next_dests
-from .local import Copy, Effect, Local, Transit, after_receive, after_send
+from ..scenario import Scenario, required_arrivals, required_deliveries, scripted_dests
+from .local import Copy, Effect, LocalState, Transit, after_receive, after_send
 from .rendezvous import combine_receipts
 
-FAULTS = ("duplicate", "lose", "crash", "restart")
+FAULT_KINDS = ("duplicate", "lose", "crash", "restart")
 
 Effects = list[tuple[int, Effect]]
 """The local steps of a rendezvous with their processes, the send first."""
@@ -43,9 +43,9 @@ class System:
         self.calls = calls
         self.bounds = bounds
         self.scenario = scenario
-        self.locals: dict[int, Local] = {p: Local(calls.start(p)) for p in self.processes}
+        self.locals: dict[int, LocalState] = {p: LocalState(calls.start(p)) for p in self.processes}
         self.in_transit: dict[int, Transit] = {}
-        self.faults: dict[str, int] = dict.fromkeys(FAULTS, 0)
+        self.faults: dict[str, int] = dict.fromkeys(FAULT_KINDS, 0)
         self.deliveries: tuple[tuple[Message, ...], ...] = ((),) * bounds.processes
         """For each process, the messages that it has delivered, in order. Not part of `global_state`."""
         self.is_short = calls.model.direct and not bounds.duplicates
@@ -86,7 +86,7 @@ class System:
         """Return a hashable key of the state, without packet numbers and with unordered channels as multisets."""
         contents = [transit.key for transit in self.in_transit.values()]
         network: frozenset[tuple[object, object]] = frozenset(Counter(contents).items())
-        if self._is_queued():
+        if self._is_fifo():
             channels = {(t.packet.sender, t.packet.to) for t in self.in_transit.values()}
             network = frozenset((c, tuple(t.key for t in self.on_channel(*c))) for c in channels)
         return tuple(local.key for local in self.locals.values()), network, tuple(self.faults.values())
@@ -121,7 +121,7 @@ class System:
 
     def enabled_receives(self) -> tuple[Event, ...]:
         """Return the receives that model, channel and scenario allow, by process and then by message or channel."""
-        ready = [t for t in self._distinct() if not self._why_not_receive(t)]
+        ready = [t for t in self._distinct_packets() if not self._why_not_receive(t)]
         if self.is_short:
             ready.sort(key=lambda t: (t.packet.to, t.message or ()))
         return tuple(
@@ -129,31 +129,33 @@ class System:
             if self.is_short
             else ReceiveEvent(t.packet.to, t.message, alternative, t.packet.sender, self.place_of(t))
             for t in ready
-            for alternative in range(len(self._offer(t)))
+            for alternative in range(len(self._receive_steps(t)))
         )
 
     def enabled_internals(self) -> tuple[InternalEvent, ...]:
         """Return the enabled spontaneous steps of single processes."""
-        return tuple(InternalEvent(p, number) for p in self.processes for number in range(len(self._internals(p))))
+        return tuple(InternalEvent(p, number) for p in self.processes for number in range(len(self._internal_steps(p))))
 
     def enabled_joints(self) -> tuple[JointEvent, ...]:
         """Return the enabled steps that all processes take together."""
-        return tuple(JointEvent(number) for number in range(len(self._joints())))
+        return tuple(JointEvent(number) for number in range(len(self._joint_steps())))
 
     def enabled_faults(self) -> tuple[Event, ...]:
         """Return the faults that the bounds still allow: duplicates, losses, crashes, restarts."""
         faults = [
             FaultEvent(kind, t.packet.to, t.packet.sender, self.place_of(t))
-            for kind, packets in (("duplicate", self._distinct()), ("lose", self._losable()))
+            for kind, packets in (("duplicate", self._distinct_packets()), ("lose", self._losable_packets()))
             for t in packets
         ]
-        faults += [FaultEvent(kind, p) for kind in FAULTS[2:] for p in self.processes]
+        faults += [FaultEvent(kind, p) for kind in FAULT_KINDS[2:] for p in self.processes]
         return tuple(fault for fault in faults if not self._why_not_fault(fault))
 
     def waiting_packets(self) -> tuple[Transit, ...]:
         """Return the packets that the model at a live receiver refuses now, ignoring channel order; sorted by copy."""
-        waiting = [t for t in self.in_transit.values() if not self.locals[t.packet.to].down and not self._offer(t)]
-        return tuple(sorted(waiting, key=lambda t: _order(t.copy)))
+        waiting = [
+            t for t in self.in_transit.values() if not self.locals[t.packet.to].down and not self._receive_steps(t)
+        ]
+        return tuple(sorted(waiting, key=lambda t: _copy_sort_key(t.copy)))
 
     def waiting(self) -> tuple[Copy, ...]:
         """Return (message, destination) for each of the `waiting_packets`."""
@@ -171,7 +173,7 @@ class System:
 
     def offers(self, transit: Transit) -> int:
         """Count the model's alternatives for receiving a packet, ignoring channel and scenario; 0 if it must wait."""
-        return len(self._offer(transit))
+        return len(self._receive_steps(transit))
 
     def ways_to_send(self, process: int, dests: frozenset[int]) -> int:
         """Count the model's alternatives for sending to `dests`, ignoring bounds and scenario; 0 means it refuses."""
@@ -180,12 +182,12 @@ class System:
     def send_alternatives(self, process: int, dests: frozenset[int]) -> Sequence[int]:
         """Return the numbers of the alternatives of a send, ignoring bounds and scenario."""
         if self.bounds.channel == "rendezvous" and not self.locals[process].down:
-            return list(self._rendezvous(process, dests)[0])
+            return list(self._rendezvous_outcomes(process, dests)[0])
         return range(self.ways_to_send(process, dests))
 
     def receivable(self, transit: Transit) -> bool:
         """Return whether the model and the channel allow receiving a packet now, ignoring the scenario."""
-        return bool(self._offer(transit)) and self._ahead_on_channel(transit) is None
+        return bool(self._receive_steps(transit)) and self._blocking_packet(transit) is None
 
     def moves(self) -> bool:
         """Return whether the system is not quiescent: a receive, internal or joint step is possible (ignoring the
@@ -199,12 +201,12 @@ class System:
     def stopped_timers(self) -> list[int]:
         """Return the processes of a program whose timers are set, and would fire but for the bound `--timers`."""
         states = self.states.items()
-        return [p for p, state in states if isinstance(state, Node) and state.timer and not self._internals(p)]
+        return [p for p, state in states if isinstance(state, Node) and state.timer and not self._internal_steps(p)]
 
     def _candidate_dests(self, process: int) -> tuple[frozenset[int], ...]:
         if self.scenario is None:
             return self.bounds.destination_sets(process)
-        dests = next_dests(self.scenario, process, self.locals[process].sent + 1)
+        dests = scripted_dests(self.scenario, process, self.locals[process].sent + 1)
         return () if dests is None else (dests,)
 
     def _why_not_send(self, process: int, dests: frozenset[int]) -> str | None:
@@ -215,19 +217,21 @@ class System:
             return f"the bound allows {self.bounds.sends} sends in all"
         if local.sent >= self.bounds.per_process:
             return f"the bound allows {self.bounds.per_process} sends of one process"
-        if not self._allowed_dests(process, dests):
+        if not self._are_dests_allowed(process, dests):
             return (
                 f"the bounds do not allow this destination set ({self.bounds.dests}, self {self.bounds.self_addressed})"
             )
         if self.scenario is None:
             return None
-        if next_dests(self.scenario, process, local.sent + 1) != dests:
+        if scripted_dests(self.scenario, process, local.sent + 1) != dests:
             return f"scenario {self.scenario.name} does not say so"
         here = local.past.delivered_at(process)
-        missing = [id for id in must_be_delivered(self.scenario, process, local.sent + 1) if id not in here]
-        return f"scenario {self.scenario.name} wants {name(missing[0])} delivered first" if missing else None
+        missing = [id for id in required_deliveries(self.scenario, process, local.sent + 1) if id not in here]
+        return (
+            f"scenario {self.scenario.name} wants {format_message_id(missing[0])} delivered first" if missing else None
+        )
 
-    def _allowed_dests(self, process: int, dests: frozenset[int]) -> bool:
+    def _are_dests_allowed(self, process: int, dests: frozenset[int]) -> bool:
         others = set(self.processes) - ({process} if self.bounds.self_addressed == "forbidden" else set())
         if self.bounds.dests == "groups":
             return dests in self.bounds.destination_sets(process)
@@ -235,7 +239,7 @@ class System:
             return dests == others
         return 1 <= len(dests) <= (1 if self.bounds.dests == "unicast" else len(others)) and dests <= others
 
-    def _message(self, process: int, dests: frozenset[int]) -> Message:
+    def _next_message(self, process: int, dests: frozenset[int]) -> Message:
         """Return the next message of `process`, in the checker's numbering, which continues across restarts."""
         return Message(process, self.locals[process].sent + 1, dests)
 
@@ -244,19 +248,19 @@ class System:
         message = self.calls.build_message(process, local.sent + 1 - local.earlier, dests, local.earlier)
         return self.calls.send(local.state, message)
 
-    def _rendezvous(self, process: int, dests: frozenset[int]) -> tuple[dict[int, Effects], list[str]]:
+    def _rendezvous_outcomes(self, process: int, dests: frozenset[int]) -> tuple[dict[int, Effects], list[str]]:
         """Return the enabled combinations of a send with its receipts by number, and the refusals of receivers."""
         refusals = []
 
         def receive(effects: Effects, transit: Transit) -> list[Effects]:
             to = transit.packet.to
             local = next((effect.local for p, effect in reversed(effects) if p == to), self.locals[to])
-            steps = self._offered(local, transit)
+            steps = self._receive_steps_in(local, transit)
             if not steps:
-                refusals.append(f"{to} cannot receive {name_or_signal(transit.message)} in the same step")
+                refusals.append(f"{to} cannot receive {format_message_or_signal(transit.message)} in the same step")
             return [[*effects, (to, after_receive(local, to, step, transit.sent))] for step in steps]
 
-        sender, message = self.locals[process], self._message(process, dests)
+        sender, message = self.locals[process], self._next_message(process, dests)
         sends = [after_send(sender, step, message, self.takes_own) for step in self._send_steps(process, dests)]
         starts = [([(process, send)], [t for t in send.transmitted if t.sent]) for send in sends]
         return combine_receipts(starts, receive), refusals
@@ -265,20 +269,20 @@ class System:
         at = transit.packet.to
         if self.locals[at].down:
             return f"process {at} is down"
-        if not self._offer(transit):
+        if not self._receive_steps(transit):
             return "its delivery condition does not hold" if transit.sent else "the model does not take it now"
-        if (ahead := self._ahead_on_channel(transit)) is not None:
-            return f"channel {self.bounds.channel} wants {name_or_signal(ahead.message)} received first"
+        if (ahead := self._blocking_packet(transit)) is not None:
+            return f"channel {self.bounds.channel} wants {format_message_or_signal(ahead.message)} received first"
         if self.scenario is not None and transit.sent is not None:
-            for other in must_have_arrived(self.scenario, at, transit.sent.id, self.bounds.channel):
+            for other in required_arrivals(self.scenario, at, transit.sent.id, self.bounds.channel):
                 if not self._has_arrived(other, at):
-                    return f"scenario {self.scenario.name} wants {name(other)} to arrive at {at} first"
+                    return f"scenario {self.scenario.name} wants {format_message_id(other)} to arrive at {at} first"
         return None
 
     def _why_not_fault(self, fault: FaultEvent) -> str | None:
-        most = dict(zip(FAULTS, self.bounds.faults, strict=True))[fault.kind]
-        if self.faults[fault.kind] >= most:
-            return f"the bound allows {most} faults of this kind"
+        limit = dict(zip(FAULT_KINDS, self.bounds.faults, strict=True))[fault.kind]
+        if self.faults[fault.kind] >= limit:
+            return f"the bound allows {limit} faults of this kind"
         is_down = self.locals[fault.process].down
         if fault.kind == "crash" and is_down:
             return "it is down"
@@ -290,20 +294,20 @@ class System:
         copies = [t for t in self.in_transit.values() if t.copy == (message, at)]
         return bool(copies) and not any(self.receivable(copy) for copy in copies)
 
-    def _ahead_on_channel(self, transit: Transit) -> Transit | None:
+    def _blocking_packet(self, transit: Transit) -> Transit | None:
         """Return the older packet on the same channel that must be received before `transit`, or None."""
-        if not self._is_queued():
+        if not self._is_fifo():
             return None
         channel = self.on_channel(transit.packet.sender, transit.packet.to)
         older = channel[: channel.index(transit)]
         if self.calls.channel_rule == "fifo":
-            older = [t for t in older if self._offer(t)]
+            older = [t for t in older if self._receive_steps(t)]
         return older[0] if older else None
 
-    def _is_queued(self) -> bool:
+    def _is_fifo(self) -> bool:
         return self.calls.channel_rule in ("fifo", "fifo-delivery")
 
-    def _distinct(self) -> Iterator[Transit]:
+    def _distinct_packets(self) -> Iterator[Transit]:
         """Yield the packets in transit by destination and sender, the oldest first; of equal ones only the oldest."""
         seen: set[object] = set()
         for transit in sorted(self.in_transit.values(), key=lambda t: (t.packet.to, t.packet.sender, t.number)):
@@ -311,31 +315,31 @@ class System:
                 seen.add(transit.key)
                 yield transit
 
-    def _losable(self) -> Iterator[Transit]:
+    def _losable_packets(self) -> Iterator[Transit]:
         """Like `_distinct_packets`, but on a FIFO channel equal packets count once only if they are adjacent."""
-        if not self._is_queued():
-            return self._distinct()
+        if not self._is_fifo():
+            return self._distinct_packets()
         queued = sorted(self.in_transit.values(), key=lambda t: (t.packet.to, t.packet.sender, t.number))
         return (next(equal) for _, equal in groupby(queued, key=lambda t: t.key))
 
-    def _offer(self, transit: Transit) -> tuple[Step, ...]:
-        return self._offered(self.locals[transit.packet.to], transit)
+    def _receive_steps(self, transit: Transit) -> tuple[Step, ...]:
+        return self._receive_steps_in(self.locals[transit.packet.to], transit)
 
-    def _offered(self, local: Local, transit: Transit) -> tuple[Step, ...]:
+    def _receive_steps_in(self, local: LocalState, transit: Transit) -> tuple[Step, ...]:
         if local.down:
             return ()
         if isinstance(transit.packet, Packet):
             return self.calls.receive(local.state, transit.packet)
         return self.calls.signal(local.state, transit.packet)
 
-    def _internals(self, process: int) -> tuple[Step, ...]:
+    def _internal_steps(self, process: int) -> tuple[Step, ...]:
         local = self.locals[process]
         return () if local.down else self.calls.internal(process, local.state)
 
-    def _joints(self) -> tuple[Joint, ...]:
+    def _joint_steps(self) -> tuple[Joint, ...]:
         return () if self.down else self.calls.joint(tuple(self.states.values()))
 
 
-def _order(copy: Copy) -> tuple[object, ...]:
+def _copy_sort_key(copy: Copy) -> tuple[object, ...]:
     message, at = copy
     return message is None, message or (0, 0), at

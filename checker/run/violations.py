@@ -10,33 +10,33 @@ from collections.abc import Iterator
 from precede.models import Packet
 
 from ..history import MessageId, required_on_copy
-from ..incarnations import can_mean
+from ..incarnations import can_refer_to
 from ..result import InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from . import Run, StepTaken
-from .across import gap, inversion
-from .local import Transit, is_due
+from .across import find_disagreement, find_inversion
+from .local import Transit, is_deliverable
 
-AT_DELIVERIES = ("CausalOrder", "Integrity")
+DELIVERY_STEP_PROPERTIES = ("CausalOrder", "Integrity")
 """The properties that a single delivery can violate; see `StepTaken.wrong`."""
 
 
-def broken_at_end(run: Run, property: str) -> bool | None:
+def is_violated_in_state(run: Run, property: str) -> bool | None:
     """Return whether the current state violates a built-in property; None if it is not a state property."""
     if property == "TotalOrder":
-        return inversion(run.deliveries) is not None
+        return find_inversion(run.deliveries) is not None
     if property == "Agreement":
-        return gap(run.deliveries, run.down) is not None and not run.moves()
+        return find_disagreement(run.deliveries, run.down) is not None and not run.moves()
     if property == "SendProgress":
         return not run.moves() and bool(refused_sends(run))
     if property == "Delivery":
         return bool(run.undelivered()) and not run.moves()
     if property == "NoNeedlessDelay":
-        return any(holds_needlessly(run, p) for p in run.processes) or any(
-            waits_needlessly(run, transit) for transit in run.waiting_packets()
+        return any(has_needlessly_held(run, p) for p in run.processes) or any(
+            is_waiting_needlessly(run, transit) for transit in run.waiting_packets()
         )
     if property == "Minimality":
-        return any(inexact_state(run, p) for p in run.processes) or any(
-            inexact_packet(run, transit) for transit in run.in_transit.values()
+        return any(state_violates_minimality(run, p) for p in run.processes) or any(
+            packet_violates_minimality(run, transit) for transit in run.in_transit.values()
         )
     return None
 
@@ -48,47 +48,49 @@ def refused_sends(run: Run) -> list[tuple[int, frozenset[int]]]:
     return [send for send in sends if send not in enabled and not run._why_not_send(*send)]
 
 
-Duty = tuple[object, ...] | int | SendEvent | None
+FairAction = tuple[object, ...] | int | SendEvent | None
 """An action under weak fairness, which must not stay enabled for ever without happening: the receipt of a packet, the
 internal steps of a process, a scripted send, or the joint steps (None)."""
 
 
-class Loop:
+class LoopMonitor:
     """Monitors the loop of a lasso while it is executed, for one liveness property."""
 
     def __init__(self, property: str = "Delivery") -> None:
         self._property = property
-        self._first: tuple[object, ...] | None = None
-        self._always: set[Duty] = set()
-        self._done: set[Duty] = set()
+        self._start_state: tuple[object, ...] | None = None
+        self._always_enabled: set[FairAction] = set()
+        self._executed: set[FairAction] = set()
         self.refused: list[tuple[int, frozenset[int]]] = []
         """The sends that every state of the loop refuses."""
 
-    def see(self, run: Run, taken: StepTaken | None) -> None:
+    def observe(self, run: Run, taken: StepTaken | None) -> None:
         """Record the next state of the loop and the step `taken` to it; pass None for the loop's first state."""
-        enabled = set(_duties(run))
+        enabled = set(_enabled_fair_actions(run))
         if taken is None:
-            self._first, self._always = run.global_state(), enabled
+            self._start_state, self._always_enabled = run.global_state(), enabled
             self.refused = refused_sends(run) if self._property == "SendProgress" else []
             return
         if self.refused:
             self.refused = [send for send in refused_sends(run) if send in self.refused]
-        self._always &= enabled
+        self._always_enabled &= enabled
         if isinstance(taken.event, ReceiveEvent) and taken.taken is not None:
-            self._done.add(taken.taken.key)
+            self._executed.add(taken.taken.key)
         elif isinstance(taken.event, InternalEvent):
-            self._done.add(taken.event.process)
+            self._executed.add(taken.event.process)
         elif isinstance(taken.event, JointEvent):
-            self._done.add(None)
+            self._executed.add(None)
 
-    def starves(self, run: Run) -> bool:
+    def is_fair_violation(self, run: Run) -> bool:
         """Return whether the run is back at the loop start, after a weakly fair loop that violates the property."""
-        waiting = {"Agreement": gap(run.deliveries, run.down), "SendProgress": self.refused}
-        is_fair = self._always <= self._done and not run.stopped_timers()
-        return run.global_state() == self._first and bool(waiting.get(self._property, run.undelivered())) and is_fair
+        waiting = {"Agreement": find_disagreement(run.deliveries, run.down), "SendProgress": self.refused}
+        is_fair = self._always_enabled <= self._executed and not run.stopped_timers()
+        return (
+            run.global_state() == self._start_state and bool(waiting.get(self._property, run.undelivered())) and is_fair
+        )
 
 
-def _duties(run: Run) -> Iterator[Duty]:
+def _enabled_fair_actions(run: Run) -> Iterator[FairAction]:
     yield from (transit.key for transit in run.in_transit.values() if run.receivable(transit))
     yield from (event.process for event in run.enabled_internals())
     if run.scenario is not None:
@@ -97,38 +99,38 @@ def _duties(run: Run) -> Iterator[Duty]:
         yield None
 
 
-def holds_needlessly(run: Run, process: int) -> bool:
+def has_needlessly_held(run: Run, process: int) -> bool:
     """Return whether `process` holds a deliverable message that no internal step delivers now."""
-    return bool(needlessly_held(run, process))
+    return bool(find_needlessly_held(run, process))
 
 
-def needlessly_held(run: Run, process: int) -> list[MessageId]:
+def find_needlessly_held(run: Run, process: int) -> list[MessageId]:
     """Return the deliverable messages that `process` holds and that no internal step delivers now, sorted."""
     local = run.locals[process]
     if not local.held:
         return []
     ready = [message for step in run.calls.internal(process, local.state) for message in step.delivered]
-    due = [sent for sent in local.held if is_due(sent, local.past, process)]
-    return sorted(sent.id for sent in due if not any(can_mean(message, sent, process) for message in ready))
+    deliverable = [sent for sent in local.held if is_deliverable(sent, local.past, process)]
+    return sorted(sent.id for sent in deliverable if not any(can_refer_to(message, sent, process) for message in ready))
 
 
-def waits_needlessly(run: Run, transit: Transit) -> bool:
+def is_waiting_needlessly(run: Run, transit: Transit) -> bool:
     """Return whether the message of a packet that its receiver refuses is deliverable in causal order."""
     at, sent = transit.packet.to, transit.sent
     past = run.locals[at].past
     if sent is None or at not in sent.message.dests or (sent.id, at) in past.delivered:
         return False
-    return is_due(sent, past, at)
+    return is_deliverable(sent, past, at)
 
 
-def inexact_state(run: Run, process: int) -> bool:
+def state_violates_minimality(run: Run, process: int) -> bool:
     """Return whether a state's facts differ from the required ones; False if the model defines no facts."""
     local = run.locals[process]
     facts = None if local.down else run.calls.facts_of_state(local.state)
     return facts is not None and facts != local.past.required()
 
 
-def inexact_packet(run: Run, transit: Transit) -> bool:
+def packet_violates_minimality(run: Run, transit: Transit) -> bool:
     """Return whether a packet's facts differ from the required ones; False if the model defines no facts."""
     packet, sent = transit.packet, transit.sent
     if not isinstance(packet, Packet) or sent is None:

@@ -25,12 +25,12 @@ from ..bounds import Bounds
 from ..errors import ConfigurationError, EnvironmentProblem
 from ..files import read_bytes
 from ..history import MessageId
-from .order import contradiction
+from .order import find_cycle
 from .script import Scenario as Scenario
 from .script import ScriptedMessage as ScriptedMessage
 
-LARGEST_FILE = 100_000
-MOST_PROCESSES = 62
+MAX_FILE_BYTES = 100_000
+MAX_PROCESSES = 62
 
 _NAME = r"[A-Za-z_][A-Za-z0-9_]{0,29}"
 _NAMES = rf"{_NAME}(?:\s*,\s*{_NAME})*"
@@ -46,7 +46,7 @@ def load_scenario(path: Path | str) -> Scenario:
     Raises EnvironmentProblem (unreadable, not text, too large) and ConfigurationError (as `parse_scenario` does).
     """
     path = Path(path)
-    data = read_bytes(path, "scenario", LARGEST_FILE)
+    data = read_bytes(path, "scenario", MAX_FILE_BYTES)
     try:
         text = data.decode("utf-8-sig")
     except UnicodeDecodeError:
@@ -60,7 +60,7 @@ def parse_scenario(text: str, name: str) -> Scenario:
     lines = [(n, line) for n, line in lines if line]
     parser = _Parser(name)
     for number, line in lines:
-        parser.line(number, line)
+        parser.parse_line(number, line)
     return parser.finish(text)
 
 
@@ -69,23 +69,23 @@ class _Parser:
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.number = 0
+        self.line_number = 0
         self.processes: int | None = None
         self.messages: dict[str, ScriptedMessage] = {}
         self.after: dict[str, tuple[int, list[str]]] = {}
         self.arrivals: list[tuple[int, int, list[str]]] = []
 
-    def line(self, number: int, line: str) -> None:
+    def parse_line(self, number: int, line: str) -> None:
         """Parse one line that is neither empty nor a comment."""
-        self.number = number
+        self.line_number = number
         if match := _PROCESSES.fullmatch(line):
             self._read_processes(int(match[1]))
         elif self.processes is None:
             raise self._error(f"the first line must be 'processes N', found {_quote(line)}")
         elif match := _ARRIVE.fullmatch(line):
-            self.arrivals.append((number, self._process(match[1]), _split(match[2])))
+            self.arrivals.append((number, self._parse_process(match[1]), _split_names(match[2])))
         elif match := _MESSAGE.fullmatch(line):
-            self._read_message(match[1], self._process(match[2]), _split(match[3]), _split(match[4]))
+            self._read_message(match[1], self._parse_process(match[2]), _split_names(match[3]), _split_names(match[4]))
         else:
             raise self._error(
                 f"cannot read {_quote(line)}; write 'm1: 1 -> 2, 3', 'm2: 2 -> 3 after m1' or 'arrive at 3: m2, m1'"
@@ -94,15 +94,15 @@ class _Parser:
     def finish(self, text: str) -> Scenario:
         """Resolve the names and check that some run can follow the script."""
         if self.processes is None or not self.messages:
-            self.number = max(1, self.number)
+            self.line_number = max(1, self.line_number)
             raise self._error("a scenario needs a line 'processes N' and at least one message, such as 'm1: 1 -> 2'")
         for number, names in self.after.values():
-            self.number = number
-            self._known(names)
+            self.line_number = number
+            self._require_known(names)
         messages = tuple(replace(m, after=self._resolve_after(m, *self.after[m.name])) for m in self.messages.values())
         arrivals = tuple(self._resolve_arrivals(*line) for line in self.arrivals)
         scenario = Scenario(self.name, text, self.processes, messages, arrivals)
-        if cycle := contradiction(scenario, in_order=False):
+        if cycle := find_cycle(scenario, fifo=False):
             raise ConfigurationError(
                 f"scenario {self.name}: no run can follow this script, it waits for itself: {cycle}"
             )
@@ -111,22 +111,22 @@ class _Parser:
     def _read_processes(self, processes: int) -> None:
         if self.processes is not None:
             raise self._error("'processes' is given twice; keep one line")
-        if not 2 <= processes <= MOST_PROCESSES:
-            raise self._error(f"processes {processes}: give 2 to {MOST_PROCESSES}")
+        if not 2 <= processes <= MAX_PROCESSES:
+            raise self._error(f"processes {processes}: give 2 to {MAX_PROCESSES}")
         self.processes = processes
 
     def _read_message(self, name: str, sender: int, dests: list[str], after: list[str]) -> None:
         if name in self.messages:
             raise self._error(f"message {name} is listed twice; every message needs a name of its own")
-        numbers = [self._process(d) for d in dests]
+        numbers = [self._parse_process(d) for d in dests]
         if len(set(numbers)) < len(numbers):
             raise self._error(f"message {name} names a destination twice; each gets one copy")
         number = 1 + sum(m.sender == sender for m in self.messages.values())
         self.messages[name] = ScriptedMessage(name, sender, number, frozenset(numbers))
-        self.after[name] = (self.number, after)
+        self.after[name] = (self.line_number, after)
 
     def _resolve_after(self, message: ScriptedMessage, number: int, names: list[str]) -> tuple[MessageId, ...]:
-        self.number = number
+        self.line_number = number
         for name in names:
             other = self.messages[name]
             if other.sender == message.sender:
@@ -139,13 +139,13 @@ class _Parser:
                     f"{message.name} after {name}: {name} is not addressed to process {message.sender}, which never "
                     "delivers it"
                 )
-        self._once(names, "after")
+        self._require_unique(names, "after")
         return tuple(self.messages[name].id for name in names)
 
     def _resolve_arrivals(self, number: int, process: int, names: list[str]) -> tuple[int, tuple[MessageId, ...]]:
-        self.number = number
-        self._known(names)
-        self._once(names, "arrive")
+        self.line_number = number
+        self._require_known(names)
+        self._require_unique(names, "arrive")
         if len(names) < 2:
             raise self._error("'arrive' orders messages: name at least two")
         for name in names:
@@ -153,24 +153,24 @@ class _Parser:
                 raise self._error(f"{name} is not addressed to process {process} and never arrives there")
         return process, tuple(self.messages[name].id for name in names)
 
-    def _process(self, text: str) -> int:
+    def _parse_process(self, text: str) -> int:
         assert self.processes is not None
         if not 1 <= int(text) <= self.processes:
             raise self._error(f"there is no process {int(text)}: processes are 1 to {self.processes}")
         return int(text)
 
-    def _known(self, names: list[str]) -> None:
+    def _require_known(self, names: list[str]) -> None:
         for name in names:
             if name not in self.messages:
                 raise self._error(f"no message is called {name}; the messages are {', '.join(self.messages)}")
 
-    def _once(self, names: list[str], where: str) -> None:
+    def _require_unique(self, names: list[str], where: str) -> None:
         for name in names:
             if names.count(name) > 1:
                 raise self._error(f"'{where}' names {name} twice")
 
     def _error(self, what: str) -> ConfigurationError:
-        return ConfigurationError(f"scenario {self.name}, line {self.number}: {what}")
+        return ConfigurationError(f"scenario {self.name}, line {self.line_number}: {what}")
 
 
 def scripted_bounds(scenario: Scenario, bounds: Bounds) -> Bounds:
@@ -185,7 +185,7 @@ def scripted_bounds(scenario: Scenario, bounds: Bounds) -> Bounds:
                 f"scenario {scenario.name}: {m.name} is addressed to its own sender; take {m.sender} out of its "
                 "destinations, or give --self network or --self at-send"
             )
-    if bounds.channel == "fifo" and (cycle := contradiction(scenario, in_order=True)):
+    if bounds.channel == "fifo" and (cycle := find_cycle(scenario, fifo=True)):
         raise ConfigurationError(f"scenario {scenario.name}: --channel fifo cannot produce its arrivals: {cycle}")
     unicast = all(len(m.dests) == 1 for m in scenario.messages)
     return replace(
@@ -198,19 +198,19 @@ def scripted_bounds(scenario: Scenario, bounds: Bounds) -> Bounds:
     )
 
 
-def next_dests(scenario: Scenario, process: int, number: int) -> frozenset[int] | None:
+def scripted_dests(scenario: Scenario, process: int, number: int) -> frozenset[int] | None:
     """Return the destinations of message `number` of `process`; None if the script has no such message."""
     message = scenario.find(process, number)
     return message.dests if message else None
 
 
-def must_be_delivered(scenario: Scenario, process: int, number: int) -> tuple[MessageId, ...]:
+def required_deliveries(scenario: Scenario, process: int, number: int) -> tuple[MessageId, ...]:
     """Return the messages that `process` must have delivered before it sends its message `number`."""
     message = scenario.find(process, number)
     return message.after if message else ()
 
 
-def must_have_arrived(
+def required_arrivals(
     scenario: Scenario, process: int, message: MessageId, channel: str = "unordered"
 ) -> tuple[MessageId, ...]:
     """Return the sorted ids of the messages that must arrive at `process` before it may receive `message`.
@@ -236,7 +236,7 @@ def _arrival_pairs(scenario: Scenario, process: int, channel: str) -> list[tuple
     return [pair for ids in orders for pair in pairwise(ids)]
 
 
-def _split(names: str | None) -> list[str]:
+def _split_names(names: str | None) -> list[str]:
     return [name.strip() for name in names.split(",")] if names else []
 
 

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from ..history import MessageId
 from ..trace import Trace, TracePacket, TraceStep
-from ..trace.journeys import in_transit_at_end, moved
+from ..trace.journeys import in_transit_at_end, update_in_transit
 
 
 class Receipt(NamedTuple):
@@ -21,7 +21,7 @@ class Receipt(NamedTuple):
     arrived: frozenset[MessageId]
 
 
-def orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
+def derive_arrival_orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
     """Return for each process an order of arrival that the run obeys.
 
     Received messages come first, in the order of receipt, then the others. Processes with fewer than two messages to
@@ -30,32 +30,32 @@ def orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
     sends = [step.message for step in trace.steps if step.is_send and step.message is not None]
     left = {(packet.message, packet.to) for packet in in_transit_at_end(trace)}
     found = {}
-    for process, receipts in _receipts(trace).items():
+    for process, receipts in _collect_receipts(trace).items():
         sent = [message[:2] for message in sends if process in message.dests]
         wanted = [receipt.message for receipt in receipts if receipt.message in set(sent)]
         if trace.bounds.channel == "fifo":
-            order = _in_channels(wanted, sent)
-            kept = order if _keeps_to(receipts, order) else []
+            order = _fifo_order(wanted, sent)
+            ordered = order if _obeys_order(receipts, order) else []
         else:
-            kept = _kept(receipts, [*wanted, *(id for id in sent if (id, process) in left)])
-        if len(kept) > 1:
-            found[process] = tuple(kept)
+            ordered = _consistent_subsequence(receipts, [*wanted, *(id for id in sent if (id, process) in left)])
+        if len(ordered) > 1:
+            found[process] = tuple(ordered)
     return dict(sorted(found.items()))
 
 
-def _kept(receipts: list[Receipt], wanted: list[MessageId]) -> list[MessageId]:
+def _consistent_subsequence(receipts: list[Receipt], wanted: list[MessageId]) -> list[MessageId]:
     """Return a subsequence of `wanted` in which each message was received after all earlier ones had arrived."""
     had: dict[MessageId, frozenset[MessageId]] = {}
     for message, arrived in receipts:
         had[message] = had.get(message, arrived) & arrived
-    kept: list[MessageId] = []
+    ordered: list[MessageId] = []
     for message in dict.fromkeys(wanted):
-        if message not in had or had[message].issuperset(kept):
-            kept.append(message)
-    return kept
+        if message not in had or had[message].issuperset(ordered):
+            ordered.append(message)
+    return ordered
 
 
-def _in_channels(wanted: list[MessageId], sent: list[MessageId]) -> list[MessageId]:
+def _fifo_order(wanted: list[MessageId], sent: list[MessageId]) -> list[MessageId]:
     """Order all messages by receipt, but each after the older ones of its channel, as FIFO requires."""
     order: dict[MessageId, None] = {}
     for message in [*wanted, *sent] if wanted else []:
@@ -63,12 +63,12 @@ def _in_channels(wanted: list[MessageId], sent: list[MessageId]) -> list[Message
     return list(order)
 
 
-def _keeps_to(receipts: list[Receipt], order: list[MessageId]) -> bool:
+def _obeys_order(receipts: list[Receipt], order: list[MessageId]) -> bool:
     place = {message: number for number, message in enumerate(order)}
     return all(arrived.issuperset(order[: place.get(message, 0)]) for message, arrived in receipts)
 
 
-def _receipts(trace: Trace) -> dict[int, list[Receipt]]:
+def _collect_receipts(trace: Trace) -> dict[int, list[Receipt]]:
     """Return the receipts of each process, in order."""
     found: dict[int, list[Receipt]] = {}
     delivered: dict[int, set[MessageId]] = {}
@@ -78,16 +78,16 @@ def _receipts(trace: Trace) -> dict[int, list[Receipt]]:
         at = step.process
         if step.kind == "receive" and at is not None and step.id is not None:
             held = {id for id, to in before.held if to == at} if before else set()
-            there = _waiting(trace, before, in_transit, at) | held | delivered.get(at, set())
+            there = _waiting_messages(trace, before, in_transit, at) | held | delivered.get(at, set())
             found.setdefault(at, []).append(Receipt(step.id, frozenset(there)))
         for id, to in step.delivered:
             delivered.setdefault(to, set()).add(id)
-        moved(in_transit, step)
+        update_in_transit(in_transit, step)
         before = step
     return found
 
 
-def _waiting(
+def _waiting_messages(
     trace: Trace, before: TraceStep | None, in_transit: dict[int, TracePacket], process: int
 ) -> set[MessageId]:
     """Return the messages in transit to a process of which no copy can be received now."""

@@ -9,9 +9,9 @@ from random import Random
 from ..calls import ModelCalls
 from ..result import SendEvent
 from ..run import Run
-from ..run.explanations import explained
+from ..run.explanations import explain_violation
 
-SENDS = 300
+LONG_RUN_SENDS = 300
 """Enough sends to overflow a one-byte counter."""
 SEMANTIC_SENDS = 20
 """Under semantic order a send has an alternative for each earlier event, which makes long runs slow."""
@@ -24,7 +24,9 @@ def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str |
     Process 1 sends to one destination set whenever it can. While the model refuses, other steps are taken at random.
     `tick` receives a progress message, and may raise to stop the search.
     """
-    bounds = replace(calls.bounds, sends=SEMANTIC_SENDS if calls.model.semantic else SENDS, sends_per_process=None)
+    bounds = replace(
+        calls.bounds, sends=SEMANTIC_SENDS if calls.model.semantic else LONG_RUN_SENDS, sends_per_process=None
+    )
     run, random = Run(ModelCalls(calls.loaded, bounds), bounds), Random(0)
     send = SendEvent(1, bounds.destination_sets(1)[0])
     for _ in range(STEPS_PER_SEND * bounds.sends):
@@ -36,5 +38,5 @@ def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str |
         elif steps := (*run.enabled_receives(), *run.enabled_internals(), *run.enabled_joints()):
             run.take(random.choice(steps))
         else:
-            return explained(run, "SendProgress", ()).explanation
+            return explain_violation(run, "SendProgress", ()).explanation
     return None

@@ -10,14 +10,14 @@ from ..calls import ModelCalls
 from ..identity import freeze
 from ..loading import LoadedModel
 
-MOST_ANSWERS = 400_000
+MAX_CACHED_CALLS = 400_000
 """The cache is emptied when it holds this many results."""
 
-Covered = tuple[str, bytes]
+CallCoverage = tuple[str, bytes]
 """A method of the model, and which labelled statements ran, changed a variable or waited in one call of it."""
 
 
-class RememberedCalls(ModelCalls):
+class CachedCalls(ModelCalls):
     """Calls the model once for each distinct call.
 
     `covered` collects the label coverage of every call, cached or not, until the caller clears it.
@@ -25,18 +25,18 @@ class RememberedCalls(ModelCalls):
 
     def __init__(self, loaded: LoadedModel, bounds: Bounds) -> None:
         super().__init__(loaded, bounds)
-        self.covered: set[Covered] = set()
-        self._answers: dict[Any, tuple[Any, Covered]] = {}
+        self.covered: set[CallCoverage] = set()
+        self._cache: dict[Any, tuple[Any, CallCoverage]] = {}
 
-    def _call(self, method: str, checked: Callable[..., Any], *arguments: Any) -> Any:
+    def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
         if self.program:  # an external program has its own cache
-            return super()._call(method, checked, *arguments)
+            return super()._call(method, validate, *arguments)
         key = method, *map(freeze, arguments)
-        known = self._answers.get(key)
+        known = self._cache.get(key)
         if known is None:
-            answer = super()._call(method, checked, *arguments)
-            if len(self._answers) >= MOST_ANSWERS:
-                self._answers.clear()
-            known = self._answers[key] = answer, (method, bytes(self._marks))
+            answer = super()._call(method, validate, *arguments)
+            if len(self._cache) >= MAX_CACHED_CALLS:
+                self._cache.clear()
+            known = self._cache[key] = answer, (method, bytes(self._marks))
         self.covered.add(known[1])
         return known[0]

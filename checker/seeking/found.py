@@ -7,29 +7,29 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..bounds import Bounds
-from ..coverage import NEEDS, why_nothing
+from ..coverage import REQUIRED_EVENTS, explain_vacuity
 from ..engine import Limits
-from ..engine.limits import Watch
+from ..engine.limits import LimitMonitor
 from ..errors import INCOMPLETE, STUCK, VIOLATED
 from ..formats import SEEK
 from ..loading import LoadedModel
 from ..programs import Program
-from ..properties import UserProperty, name_of
-from ..result import Judged
+from ..properties import UserProperty, property_name
+from ..result import EventCounts
 from ..trace import Trace
-from ..trace.text import show_run
-from .search import Seeking, Sighting, Sought
-from .shrinking import Shrinking
-from .smallest import recorded
+from ..trace.text import format_run
+from .search import Discovery, GuidedSearch, SearchStatistics
+from .shrinking import Shrinker
+from .smallest import record_found_run
 
 SOURCE = "precede seek"
 
 
 @dataclass(frozen=True)
-class Violation:
+class ShrunkViolation:
     """Where the search found a violation, and the trace after shrinking."""
 
-    sighting: Sighting
+    discovery: Discovery
     trace: Trace
 
 
@@ -41,8 +41,8 @@ class SeekResult:
     bounds: Bounds
     properties: tuple[str, ...]
     seed: int
-    sought: Sought
-    violations: dict[str, Violation]
+    statistics: SearchStatistics
+    violations: dict[str, ShrunkViolation]
 
     @property
     def verdict(self) -> str:
@@ -66,10 +66,10 @@ class SeekResult:
 
     def lines(self) -> Iterator[str]:
         """Yield the verdicts, then the shortest counterexample step by step."""
-        yield from lines(self)
+        yield from format_report(self)
         if self.trace is not None and (violation := self.trace.violation) is not None:
             yield f"\nthe shortest, to {violation.property}: {violation.explanation}\n"
-            yield show_run(self.trace, differences=True)
+            yield format_run(self.trace, differences=True)
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede seek --json`."""
@@ -78,19 +78,19 @@ class SeekResult:
             readings=self.loaded.readings,
             bounds=self.bounds.as_json(),
             seed=self.seed,
-            runs=self.sought.runs,
-            steps=self.sought.steps,
-            sends=self.sought.sends,
-            deliveries=self.sought.deliveries,
-            kept=self.sought.kept,
-            properties={name: self._property(name) for name in self.properties},
+            runs=self.statistics.runs,
+            steps=self.statistics.steps,
+            sends=self.statistics.sends,
+            deliveries=self.statistics.deliveries,
+            kept=self.statistics.corpus_size,
+            properties={name: self._property_json(name) for name in self.properties},
             verdict=self.verdict,
-            stopped=self.sought.stopped or None,
-            seconds=round(self.sought.seconds, 3),
+            stopped=self.statistics.stopped or None,
+            seconds=round(self.statistics.seconds, 3),
             exit_code=self.exit_code,
         )
 
-    def _property(self, name: str) -> dict[str, Any]:
+    def _property_json(self, name: str) -> dict[str, Any]:
         found = self.violations.get(name)
         if found is None:
             nothing = dict.fromkeys(("run", "seconds", "found_length", "trace_length", "bounds", "explanation"))
@@ -98,16 +98,16 @@ class SeekResult:
         assert found.trace.violation is not None
         return {
             "verdict": "violated",
-            "run": found.sighting.run,
-            "seconds": round(found.sighting.seconds, 3),
-            "found_length": len(found.sighting.schedule),
+            "run": found.discovery.run,
+            "seconds": round(found.discovery.seconds, 3),
+            "found_length": len(found.discovery.schedule),
             "trace_length": len(found.trace.steps),
             "bounds": found.trace.bounds.as_json(),
             "explanation": found.trace.violation.explanation,
         }
 
 
-def seek(
+def find_violations(
     loaded: LoadedModel,
     bounds: Bounds,
     properties: tuple[str | UserProperty, ...],
@@ -121,38 +121,38 @@ def seek(
 
     `seconds` limits only the search. Ctrl-C ends the shrinking early.
     """
-    sought = Seeking(loaded, bounds, properties, seed).seek(runs, seconds, on_text)
-    names = {name_of(p): p for p in properties}
+    statistics = GuidedSearch(loaded, bounds, properties, seed).run(runs, seconds, on_text)
+    names = {property_name(p): p for p in properties}
     violations = {}
-    with Watch(Limits(), None) as watch:
-        for name, sighting in sorted(sought.found.items()):
-            shrinking = Shrinking(loaded, names[name], watch.interrupted, on_text)
-            small = shrinking.shrink(shrinking.start(bounds, sighting.schedule))
-            violations[name] = Violation(sighting, recorded(loaded, small, names[name], SOURCE))
+    with LimitMonitor(Limits(), None) as watch:
+        for name, discovery in sorted(statistics.found.items()):
+            shrinker = Shrinker(loaded, names[name], watch.is_interrupted, on_text)
+            small = shrinker.shrink(shrinker.replay(bounds, discovery.schedule))
+            violations[name] = ShrunkViolation(discovery, record_found_run(loaded, small, names[name], SOURCE))
     if isinstance(loaded.model, Program):
-        loaded.model.answers.ask_again()
-    return SeekResult(loaded, bounds, tuple(names), seed, sought, violations)
+        loaded.model.answers.recheck_determinism()
+    return SeekResult(loaded, bounds, tuple(names), seed, statistics, violations)
 
 
-def _why_nothing(result: SeekResult) -> str | None:
+def _explain_vacuity(result: SeekResult) -> str | None:
     """Return why the runs exercised no property; None if they exercised at least one."""
-    sought = result.sought
-    judged = Judged(sought.sends, sought.deliveries, sought.steps)
-    needed = {NEEDS.get(name, "steps") for name in result.properties}
-    return None if any(getattr(judged, what) for what in needed) else why_nothing(judged, result.loaded.model)
+    statistics = result.statistics
+    judged = EventCounts(statistics.sends, statistics.deliveries, statistics.steps)
+    needed = {REQUIRED_EVENTS.get(name, "steps") for name in result.properties}
+    return None if any(getattr(judged, what) for what in needed) else explain_vacuity(judged, result.loaded.model)
 
 
-def lines(result: SeekResult) -> Iterator[str]:
+def format_report(result: SeekResult) -> Iterator[str]:
     """Yield the result as lines of text, with the model and the bounds."""
-    from ..report import aligned, assumptions
+    from ..report import describe_bounds, format_table
 
     readings = " ".join(f"{id}{letter}" for id, letter in result.loaded.readings.items())
     command = f": {result.loaded.model.command}" if isinstance(result.loaded.model, Program) else ""
     yield f"{result.loaded.name}{command}{', readings ' + readings if readings else ''}"
-    runs = f"{result.sought.runs:,} runs (seed {result.seed}) of {assumptions(result.bounds)}"
+    runs = f"{result.statistics.runs:,} runs (seed {result.seed}) of {describe_bounds(result.bounds)}"
     if result.violations:
         yield f"violated: {', '.join(name for name in result.properties if name in result.violations)}; in {runs}"
-    elif why := _why_nothing(result):
+    elif why := _explain_vacuity(result):
         yield f"incomplete: nothing was judged in {runs}: {why}"
     else:
         yield f"incomplete: nothing violated in {runs}: evidence, not proof"
@@ -165,10 +165,10 @@ def lines(result: SeekResult) -> Iterator[str]:
         else:
             small = found.trace
             left = f"{small.bounds.processes} processes, {small.bounds.sends} sends, {len(small.steps)} steps"
-            length = f"{len(found.sighting.schedule)}"
-            rows.append([name, "violated", f"{found.sighting.run:,}", length, left])
-    yield from (line.plain for line in aligned(rows, right=(2, 3)))
+            length = f"{len(found.discovery.schedule)}"
+            rows.append([name, "violated", f"{found.discovery.run:,}", length, left])
+    yield from (line.plain for line in format_table(rows, right=(2, 3)))
     yield ""
-    yield f"  {result.sought.steps:,} steps taken, {result.sought.kept:,} runs kept, {result.sought.seconds:.1f} s"
-    if result.sought.stopped:
-        yield f"  the search ended: {result.sought.stopped}"
+    yield f"  {result.statistics.steps:,} steps taken, {result.statistics.corpus_size:,} runs kept, {result.statistics.seconds:.1f} s"
+    if result.statistics.stopped:
+        yield f"  the search ended: {result.statistics.stopped}"

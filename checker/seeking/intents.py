@@ -15,9 +15,9 @@ from ..errors import ConfigurationError, ModelError
 from ..history import MessageId
 from ..result import Event, FaultEvent, ReceiveEvent, Schedule, SendEvent
 from ..run import ImpossibleStep, Run
-from ..run.judge import Judge
+from ..run.judge import Monitor
 from ..run.local import Transit
-from ..run.violations import Loop
+from ..run.violations import LoopMonitor
 
 
 class Intent(NamedTuple):
@@ -39,7 +39,7 @@ class Intent(NamedTuple):
 Script = tuple[Intent, ...]
 
 
-class Followed(NamedTuple):
+class ViolatingRun(NamedTuple):
     """A run that followed a script to a violation, as events and as intents. Skipped intents are not included.
 
     For a lasso, `loop` is the number of events before the repeated part.
@@ -51,21 +51,21 @@ class Followed(NamedTuple):
     loop: int | None = None
 
 
-def intents_of(calls: ModelCalls, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> Script:
+def build_script(calls: ModelCalls, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> Script:
     """Convert the events of a run to intents. Raises ImpossibleStep if an event cannot happen."""
     run, sends, script = Run(calls, bounds), dict[MessageId, int](), list[Intent]()
-    for place, event in enumerate(schedule):
-        in_loop = loop is not None and place >= loop
-        script.append(_meant(run, sends, event)._replace(in_loop=in_loop))
+    for position, event in enumerate(schedule):
+        in_loop = loop is not None and position >= loop
+        script.append(_build_intent(run, sends, event)._replace(in_loop=in_loop))
         taken = run.take(event)
         if isinstance(event, SendEvent) and taken.message is not None:
             sends[taken.message.sender, taken.message.number] = len(sends)
     return tuple(script)
 
 
-def follow(
-    calls: ModelCalls, bounds: Bounds, script: Iterable[Intent], judge: Judge, property: str, lasso: bool = False
-) -> Followed | None:
+def replay_script(
+    calls: ModelCalls, bounds: Bounds, script: Iterable[Intent], monitor: Monitor, property: str, lasso: bool = False
+) -> ViolatingRun | None:
     """Execute a script up to the first violation of `property`; return None if there is none.
 
     An intent that is impossible when its turn comes is skipped. A lasso must return to the state in which its loop
@@ -73,17 +73,17 @@ def follow(
     """
     try:
         run = Run(calls, bounds)
-        execution = _Execution(run, judge, property, Loop(property) if lasso else None)
-        found = not lasso and property in judge.wrong_at_start(run)
-        found = found or any(execution.do(intent) for intent in script) or execution.closes()
+        execution = _Execution(run, monitor, property, LoopMonitor(property) if lasso else None)
+        found = not lasso and property in monitor.wrong_at_start(run)
+        found = found or any(execution.execute(intent) for intent in script) or execution.closes_loop()
     except (ModelError, ConfigurationError):
         return None
     if not found:
         return None
-    return Followed(tuple(execution.schedule), tuple(execution.follower.script), bounds, execution.stem)
+    return ViolatingRun(tuple(execution.schedule), tuple(execution.resolver.script), bounds, execution.loop_start)
 
 
-class Follower:
+class IntentResolver:
     """Translates intents into events of a run. `script` lists the executed intents, with their sends renumbered."""
 
     def __init__(self, run: Run) -> None:
@@ -92,7 +92,7 @@ class Follower:
         self._sent: dict[int, MessageId] = {}
         self._numbers: dict[int, int] = {}
 
-    def event(self, intent: Intent) -> Event | None:
+    def resolve(self, intent: Intent) -> Event | None:
         """Return the event for this intent in the current run; None if its packet is not in transit."""
         event = intent.event
         if intent.sender is None or not isinstance(event, ReceiveEvent | FaultEvent):
@@ -100,17 +100,17 @@ class Follower:
         if intent.send is not None and intent.send not in self._sent:
             return None
         message = None if intent.send is None else self._sent[intent.send]
-        alike = _alike(self.run, message, intent.sender, event.process)
-        if intent.which >= len(alike):
+        matches = _matching_packets(self.run, message, intent.sender, event.process)
+        if intent.which >= len(matches):
             return None
         if isinstance(event, ReceiveEvent) and self.run.is_short:
             return event._replace(message=message, sender=None, place=0)
-        place = self.run.place_of(alike[intent.which])
+        position = self.run.place_of(matches[intent.which])
         if isinstance(event, ReceiveEvent):
-            return event._replace(message=message, sender=intent.sender, place=place)
-        return event._replace(sender=intent.sender, place=place)
+            return event._replace(message=message, sender=intent.sender, place=position)
+        return event._replace(sender=intent.sender, place=position)
 
-    def note(self, intent: Intent) -> None:
+    def record(self, intent: Intent) -> None:
         """Record that the run has just executed this intent."""
         if isinstance(intent.event, SendEvent) and intent.send is not None:
             process = intent.event.process
@@ -123,17 +123,17 @@ class Follower:
 class _Execution:
     """Executes a script step by step, and checks one property after each step."""
 
-    def __init__(self, run: Run, judge: Judge, property: str, loop: Loop | None) -> None:
+    def __init__(self, run: Run, monitor: Monitor, property: str, loop: LoopMonitor | None) -> None:
         self.run = run
-        self.follower = Follower(run)
+        self.resolver = IntentResolver(run)
         self.schedule: list[Event] = []
-        self.stem: int | None = None
-        self._judge, self._property, self._loop = judge, property, loop
+        self.loop_start: int | None = None
+        self._monitor, self._property, self._loop = monitor, property, loop
 
-    def do(self, intent: Intent) -> bool:
+    def execute(self, intent: Intent) -> bool:
         """Execute the intent if possible; return whether the property is now violated."""
         self._enter_loop(intent)
-        event, before = self.follower.event(intent), dict(self.run.locals)
+        event, before = self.resolver.resolve(intent), dict(self.run.locals)
         if event is None:
             return False
         try:
@@ -141,38 +141,38 @@ class _Execution:
         except ImpossibleStep:
             return False
         self.schedule.append(event)
-        self.follower.note(intent._replace(event=event))
+        self.resolver.record(intent._replace(event=event))
         if self._loop is not None:
             if intent.in_loop:
-                self._loop.see(self.run, taken)
+                self._loop.observe(self.run, taken)
             return False
-        if self._property in self._judge.wrong_after(self.run, before, taken):
+        if self._property in self._monitor.wrong_after(self.run, before, taken):
             return True
-        return self._property == "Delivery" and self._judge.is_stuck(self.run)
+        return self._property == "Delivery" and self._monitor.is_stuck(self.run)
 
-    def closes(self) -> bool:
+    def closes_loop(self) -> bool:
         """Return whether the run is back at the start of its loop, is fair, and violates the property."""
-        return self._loop is not None and self.stem is not None and self._loop.starves(self.run)
+        return self._loop is not None and self.loop_start is not None and self._loop.is_fair_violation(self.run)
 
     def _enter_loop(self, intent: Intent) -> None:
-        if self._loop is not None and intent.in_loop and self.stem is None:
-            self.stem = len(self.schedule)
-            self._loop.see(self.run, None)
+        if self._loop is not None and intent.in_loop and self.loop_start is None:
+            self.loop_start = len(self.schedule)
+            self._loop.observe(self.run, None)
 
 
-def _meant(run: Run, sends: dict[MessageId, int], event: Event) -> Intent:
+def _build_intent(run: Run, sends: dict[MessageId, int], event: Event) -> Intent:
     if isinstance(event, SendEvent):
         return Intent(event, len(sends))
     if isinstance(event, ReceiveEvent) or (isinstance(event, FaultEvent) and event.sender is not None):
-        meant = _packet(run, event)
-        if meant is not None:
-            sender = meant.packet.sender
-            which = _alike(run, meant.message, sender, event.process).index(meant)
-            return Intent(event, None if meant.message is None else sends[meant.message], sender, which)
+        transit = _find_packet(run, event)
+        if transit is not None:
+            sender = transit.packet.sender
+            which = _matching_packets(run, transit.message, sender, event.process).index(transit)
+            return Intent(event, None if transit.message is None else sends[transit.message], sender, which)
     return Intent(event)
 
 
-def _packet(run: Run, event: ReceiveEvent | FaultEvent) -> Transit | None:
+def _find_packet(run: Run, event: ReceiveEvent | FaultEvent) -> Transit | None:
     if event.sender is not None:
         channel = run.on_channel(event.sender, event.process)
         return channel[event.place] if event.place < len(channel) else None
@@ -180,5 +180,5 @@ def _packet(run: Run, event: ReceiveEvent | FaultEvent) -> Transit | None:
     return next((t for t in run.in_transit.values() if t.copy == (message, event.process)), None)
 
 
-def _alike(run: Run, message: MessageId | None, sender: int, to: int) -> list[Transit]:
+def _matching_packets(run: Run, message: MessageId | None, sender: int, to: int) -> list[Transit]:
     return [t for t in run.on_channel(sender, to) if t.message == message]

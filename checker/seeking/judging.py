@@ -1,5 +1,5 @@
 """A compatibility alias: programs that precede 0.1 exported import the run monitor from this module."""
 
-from ..run.judge import Judge
+from ..run.judge import Monitor
 
-__all__ = ["Judge"]
+__all__ = ["Monitor"]

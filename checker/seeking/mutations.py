@@ -11,62 +11,62 @@ from random import Random
 from ..bounds import Bounds
 from ..result import ReceiveEvent, SendEvent
 from .intents import Intent, Script
-from .preferences import Preference, destinations
+from .preferences import Biases, draw_destinations
 
-Mutation = Callable[[Script, Bounds, Preference, Random], Script]
+Mutation = Callable[[Script, Bounds, Biases, Random], Script]
 
-MOST_CHANGES = 3
+MAX_MUTATIONS = 3
 
 
-def mutated(script: Script, bounds: Bounds, wanted: Preference, choose: Random) -> Script:
+def mutate(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
     """Return the script after one to `MAX_MUTATIONS` random mutations."""
-    for _ in range(choose.randint(1, MOST_CHANGES)):
+    for _ in range(rng.randint(1, MAX_MUTATIONS)):
         if script:
-            script = choose.choice(MUTATIONS)(script, bounds, wanted, choose)
+            script = rng.choice(MUTATIONS)(script, bounds, biases, rng)
     return script
 
 
-def _cut(script: Script, bounds: Bounds, wanted: Preference, choose: Random) -> Script:
+def _truncate(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
     """Keep only a prefix."""
-    return script[: choose.randrange(len(script))]
+    return script[: rng.randrange(len(script))]
 
 
-def _drop(script: Script, bounds: Bounds, wanted: Preference, choose: Random) -> Script:
+def _drop_event(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
     """Remove one event."""
-    place = choose.randrange(len(script))
-    return (*script[:place], *script[place + 1 :])
+    index = rng.randrange(len(script))
+    return (*script[:index], *script[index + 1 :])
 
 
-def _delay(script: Script, bounds: Bounds, wanted: Preference, choose: Random) -> Script:
+def _delay_receipt(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
     """Move one receipt to a later position."""
-    receipts = [place for place, intent in enumerate(script) if isinstance(intent.event, ReceiveEvent)]
+    receipts = [index for index, intent in enumerate(script) if isinstance(intent.event, ReceiveEvent)]
     if not receipts:
         return script
-    place = choose.choice(receipts)
-    rest = (*script[:place], *script[place + 1 :])
-    later = choose.randint(place, len(rest))
-    return (*rest[:later], script[place], *rest[later:])
+    index = rng.choice(receipts)
+    rest = (*script[:index], *script[index + 1 :])
+    later = rng.randint(index, len(rest))
+    return (*rest[:later], script[index], *rest[later:])
 
 
-def _readdress(script: Script, bounds: Bounds, wanted: Preference, choose: Random) -> Script:
+def _readdress(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
     """Give one message new destinations."""
-    sends = [place for place, intent in enumerate(script) if isinstance(intent.event, SendEvent)]
+    sends = [index for index, intent in enumerate(script) if isinstance(intent.event, SendEvent)]
     if not sends:
         return script
-    place = choose.choice(sends)
-    event = script[place].event
+    index = rng.choice(sends)
+    event = script[index].event
     assert isinstance(event, SendEvent)
-    dests = destinations(bounds, event.process, wanted, choose) or event.dests
-    return (*script[:place], script[place]._replace(event=event._replace(dests=dests)), *script[place + 1 :])
+    dests = draw_destinations(bounds, event.process, biases, rng) or event.dests
+    return (*script[:index], script[index]._replace(event=event._replace(dests=dests)), *script[index + 1 :])
 
 
-def _insert(script: Script, bounds: Bounds, wanted: Preference, choose: Random) -> Script:
+def _insert_send(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
     """Insert a send. Its packets are received after the script has ended."""
-    sender = choose.choice(wanted.members)
-    dests = destinations(bounds, sender, wanted, choose)
-    place = choose.randint(0, len(script))
-    new = Intent(SendEvent(sender, dests), -1 - choose.randrange(2**32))
-    return (*script[:place], new, *script[place:]) if dests else script
+    sender = rng.choice(biases.members)
+    dests = draw_destinations(bounds, sender, biases, rng)
+    index = rng.randint(0, len(script))
+    new = Intent(SendEvent(sender, dests), -1 - rng.randrange(2**32))
+    return (*script[:index], new, *script[index:]) if dests else script
 
 
-MUTATIONS: tuple[Mutation, ...] = (_cut, _drop, _delay, _delay, _readdress, _insert)
+MUTATIONS: tuple[Mutation, ...] = (_truncate, _drop_event, _delay_receipt, _delay_receipt, _readdress, _insert_send)

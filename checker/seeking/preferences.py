@@ -10,15 +10,15 @@ from typing import NamedTuple
 
 from ..bounds import Bounds
 
-LATE = (0.0, 0.0, 0.03, 0.06, 0.12, 0.3)
-SLOW = (0.0, 0.5, 1.0)
-AGAIN = (0.0, 0.5, 0.8)
-CHAINED = (0.0, 0.5, 0.8, 0.95)
-SINGLE = (0.1, 0.5, 0.9)
-SENDING = (0.05, 0.2, 0.5, 0.8)
+LATE_CHOICES = (0.0, 0.0, 0.03, 0.06, 0.12, 0.3)
+SLOW_CHOICES = (0.0, 0.5, 1.0)
+AGAIN_CHOICES = (0.0, 0.5, 0.8)
+CHAINED_CHOICES = (0.0, 0.5, 0.8, 0.95)
+SINGLE_CHOICES = (0.1, 0.5, 0.9)
+SENDING_CHOICES = (0.05, 0.2, 0.5, 0.8)
 
 
-class Preference(NamedTuple):
+class Biases(NamedTuple):
     """The biases of one run with at most `sends` sends. All floats are probabilities.
 
     - `members`: the processes that send and, unless broadcasts or groups fix the destinations, are addressed.
@@ -45,36 +45,36 @@ class Preference(NamedTuple):
     released: float
 
 
-def preference(bounds: Bounds, choose: Random) -> Preference:
+def draw_biases(bounds: Bounds, rng: Random) -> Biases:
     """Draw the biases of one run."""
     n = bounds.processes
-    few = choose.randint(min(2, bounds.sends), bounds.sends)
-    members = tuple(sorted(choose.sample(range(1, n + 1), choose.randint(2, n))))
-    return Preference(
-        sends=bounds.sends if choose.random() < 0.5 else few,
+    few = rng.randint(min(2, bounds.sends), bounds.sends)
+    members = tuple(sorted(rng.sample(range(1, n + 1), rng.randint(2, n))))
+    return Biases(
+        sends=bounds.sends if rng.random() < 0.5 else few,
         members=members,
-        late=choose.choice(LATE),
-        slow=choose.choice(SLOW),
-        chained=choose.choice(CHAINED),
-        again=choose.choice(AGAIN),
-        single=choose.choice(SINGLE),
-        target=choose.choice(members),
-        aimed=choose.choice((0.0, 0.5, 0.9)),
-        sending=choose.choice(SENDING),
-        released=choose.choice((0.0, 0.1, 0.4)),
+        late=rng.choice(LATE_CHOICES),
+        slow=rng.choice(SLOW_CHOICES),
+        chained=rng.choice(CHAINED_CHOICES),
+        again=rng.choice(AGAIN_CHOICES),
+        single=rng.choice(SINGLE_CHOICES),
+        target=rng.choice(members),
+        aimed=rng.choice((0.0, 0.5, 0.9)),
+        sending=rng.choice(SENDING_CHOICES),
+        released=rng.choice((0.0, 0.1, 0.4)),
     )
 
 
-def destinations(bounds: Bounds, sender: int, wanted: Preference, choose: Random) -> frozenset[int]:
+def draw_destinations(bounds: Bounds, sender: int, biases: Biases, rng: Random) -> frozenset[int]:
     """Draw the destinations for a message of `sender`; empty if it may address nobody."""
     if bounds.dests in ("broadcast", "groups"):
         sets = bounds.destination_sets(sender)
-        return choose.choice(sets) if sets else frozenset()
-    others = [p for p in wanted.members if p != sender or bounds.self_addressed != "forbidden"]
+        return rng.choice(sets) if sets else frozenset()
+    others = [p for p in biases.members if p != sender or bounds.self_addressed != "forbidden"]
     if not others:
         return frozenset()
-    aimed = wanted.target in others and choose.random() < wanted.aimed
-    if bounds.dests == "unicast" or choose.random() < wanted.single:
-        return frozenset({wanted.target if aimed else choose.choice(others)})
-    dests = frozenset(choose.sample(others, choose.randint(2, len(others)) if len(others) > 1 else 1))
-    return dests | {wanted.target} if aimed else dests
+    aimed = biases.target in others and rng.random() < biases.aimed
+    if bounds.dests == "unicast" or rng.random() < biases.single:
+        return frozenset({biases.target if aimed else rng.choice(others)})
+    dests = frozenset(rng.sample(others, rng.randint(2, len(others)) if len(others) > 1 else 1))
+    return dests | {biases.target} if aimed else dests

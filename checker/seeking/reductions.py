@@ -10,120 +10,120 @@ from ..bounds import Bounds
 from ..result import Event, FaultEvent, JointEvent, SendEvent
 from .intents import Intent, Script
 
-Smaller = tuple[Bounds, Script]
-Reduction = Callable[[Bounds, Script], Iterator[Smaller]]
+Candidate = tuple[Bounds, Script]
+Reduction = Callable[[Bounds, Script], Iterator[Candidate]]
 
-FEW = 24
+MAX_LENGTH_FOR_PAIRS = 24
 """Pairs of events are removed only from scripts of at most this length."""
 
 
-def without_a_process(bounds: Bounds, script: Script) -> Iterator[Smaller]:
+def remove_process(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Remove one process, with its steps and the packets to it. The last process is tried first."""
     if bounds.processes > 2 and not bounds.groups:
         fewer = replace(bounds, processes=bounds.processes - 1)
-        yield from ((fewer, _renamed(script, gone, None)) for gone in range(bounds.processes, 0, -1))
+        yield from ((fewer, _eliminate_process(script, removed, None)) for removed in range(bounds.processes, 0, -1))
 
 
-def with_two_processes_as_one(bounds: Bounds, script: Script) -> Iterator[Smaller]:
+def merge_processes(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Merge two processes into one."""
     if bounds.processes > 2 and not bounds.groups:
         fewer = replace(bounds, processes=bounds.processes - 1)
         pairs = permutations(range(bounds.processes, 0, -1), 2)
-        yield from ((fewer, _renamed(script, gone, other)) for gone, other in pairs)
+        yield from ((fewer, _eliminate_process(script, removed, other)) for removed, other in pairs)
 
 
-def without_messages(bounds: Bounds, script: Script) -> Iterator[Smaller]:
+def remove_messages(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Remove sends together with their receipts: half of the sends, then a quarter, and so on down to one."""
     sends = [intent.send for intent in script if isinstance(intent.event, SendEvent)]
-    for gone in _chunks(sends):
-        yield bounds, tuple(intent for intent in script if intent.send not in gone)
+    for removed in _chunks(sends):
+        yield bounds, tuple(intent for intent in script if intent.send not in removed)
 
 
-def without_events(bounds: Bounds, script: Script) -> Iterator[Smaller]:
+def remove_events(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Remove consecutive events: half of them, then a quarter, and so on down to one."""
-    for gone in _chunks(list(range(len(script)))):
-        yield bounds, tuple(intent for place, intent in enumerate(script) if place not in gone)
+    for removed in _chunks(list(range(len(script)))):
+        yield bounds, tuple(intent for index, intent in enumerate(script) if index not in removed)
 
 
-def without_an_event_that_others_count(bounds: Bounds, script: Script) -> Iterator[Smaller]:
+def remove_referenced_event(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Remove one event, and adjust later events of its process that refer to an earlier event by number.
 
     Models with semantic order use the number of the alternative to say on which event a step depends.
     """
     if any(_alternative(intent) for intent in script):
-        yield from ((bounds, _uncounted(script, place)) for place in reversed(range(len(script))))
+        yield from ((bounds, _remove_and_renumber(script, index)) for index in reversed(range(len(script))))
 
 
-def without_two_events(bounds: Bounds, script: Script) -> Iterator[Smaller]:
+def remove_event_pairs(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Remove any two events from a short script. Removing a send also removes its receipts."""
-    if len(script) <= FEW:
+    if len(script) <= MAX_LENGTH_FOR_PAIRS:
         for pair in combinations(range(len(script)), 2):
-            gone = {script[place].send for place in pair if isinstance(script[place].event, SendEvent)}
-            yield bounds, tuple(i for place, i in enumerate(script) if place not in pair and i.send not in gone)
+            removed = {script[index].send for index in pair if isinstance(script[index].event, SendEvent)}
+            yield bounds, tuple(i for index, i in enumerate(script) if index not in pair and i.send not in removed)
 
 
-def with_two_messages_as_one(bounds: Bounds, script: Script) -> Iterator[Smaller]:
+def merge_messages(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Merge two messages of one sender into one, with the destinations of both, at the position of either send."""
-    sends = [(place, i.event) for place, i in enumerate(script) if isinstance(i.event, SendEvent)]
+    sends = [(index, i.event) for index, i in enumerate(script) if isinstance(i.event, SendEvent)]
     for (first, one), (second, other) in combinations(sends, 2):
         if one.process == other.process:
             event = one._replace(dests=one.dests | other.dests)
-            for kept, gone in ((first, second), (second, first)):
-                renamed = _with(script, kept, event)
-                old, new = script[gone].send, script[kept].send
+            for kept, removed in ((first, second), (second, first)):
+                renamed = _replace_event(script, kept, event)
+                old, new = script[removed].send, script[kept].send
                 rest = [i._replace(send=new) if i.send == old else i for i in renamed]
-                yield bounds, (*rest[:gone], *rest[gone + 1 :])
+                yield bounds, (*rest[:removed], *rest[removed + 1 :])
 
 
-def with_fewer_destinations(bounds: Bounds, script: Script) -> Iterator[Smaller]:
+def remove_destination(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Remove one destination from one message."""
-    for place, intent in enumerate(script):
+    for index, intent in enumerate(script):
         event = intent.event
         if isinstance(event, SendEvent) and len(event.dests) > 1:
             for d in sorted(event.dests, reverse=True):
-                yield bounds, _with(script, place, event._replace(dests=event.dests - {d}))
+                yield bounds, _replace_event(script, index, event._replace(dests=event.dests - {d}))
 
 
-def with_the_first_alternative(bounds: Bounds, script: Script) -> Iterator[Smaller]:
+def lower_alternative(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Let one event take the model's first alternative, or the alternative before its current one."""
-    for place, intent in enumerate(script):
+    for index, intent in enumerate(script):
         own = _alternative(intent)
         for alternative in dict.fromkeys((0, own - 1)) if own else ():
-            yield bounds, _with(script, place, _choosing(intent.event, alternative))
+            yield bounds, _replace_event(script, index, _set_alternative(intent.event, alternative))
 
 
 REDUCTIONS: tuple[Reduction, ...] = (
-    without_messages,
-    without_events,
-    without_a_process,
-    with_two_processes_as_one,
-    with_fewer_destinations,
-    with_two_messages_as_one,
-    without_two_events,
-    without_an_event_that_others_count,
-    with_the_first_alternative,
+    remove_messages,
+    remove_events,
+    remove_process,
+    merge_processes,
+    remove_destination,
+    merge_messages,
+    remove_event_pairs,
+    remove_referenced_event,
+    lower_alternative,
 )
 """The reductions, in the order in which they are tried. Each yields smaller candidates."""
 
 
-def renumbered(bounds: Bounds, script: Script) -> Smaller:
+def renumber_processes(bounds: Bounds, script: Script) -> Candidate:
     """Renumber the processes in the order of their first steps; then come those only addressed, then the rest."""
     acting = [p for intent in script for p in _actors(intent.event)]
-    addressed = [p for intent in script for p in _addressed(intent.event)]
+    addressed = [p for intent in script for p in _addressees(intent.event)]
     order = dict.fromkeys((*acting, *addressed, *range(1, bounds.processes + 1)))
-    names = {p: number for number, p in enumerate(order, 1)}
-    return bounds, tuple(_named(intent, names) for intent in script)
+    mapping = {p: number for number, p in enumerate(order, 1)}
+    return bounds, tuple(_map_processes(intent, mapping) for intent in script)
 
 
-def _with(script: Script, place: int, event: Event) -> Script:
-    return (*script[:place], script[place]._replace(event=event), *script[place + 1 :])
+def _replace_event(script: Script, index: int, event: Event) -> Script:
+    return (*script[:index], script[index]._replace(event=event), *script[index + 1 :])
 
 
 def _alternative(intent: Intent) -> int:
     return 0 if isinstance(intent.event, FaultEvent) else intent.event.alternative
 
 
-def _choosing(event: Event, alternative: int) -> Event:
+def _set_alternative(event: Event, alternative: int) -> Event:
     return event if isinstance(event, FaultEvent) else event._replace(alternative=alternative)
 
 
@@ -131,58 +131,58 @@ def _actors(event: Event) -> list[int]:
     return [] if isinstance(event, JointEvent) else [event.process]
 
 
-def _addressed(event: Event) -> list[int]:
+def _addressees(event: Event) -> list[int]:
     return sorted(event.dests) if isinstance(event, SendEvent) else []
 
 
-def _renamed(script: Script, gone: int, other: int | None) -> Script:
+def _eliminate_process(script: Script, removed: int, other: int | None) -> Script:
     """Drop process `removed` and close the gap in the numbers. If `other` is given, it takes over the steps."""
-    kept = [p for p in range(1, 1 + _most(script)) if p != gone]
-    names = {p: p - (p > gone) for p in kept}
+    kept = [p for p in range(1, 1 + _highest_process(script)) if p != removed]
+    mapping = {p: p - (p > removed) for p in kept}
     if other is not None:
-        names[gone] = names.get(other, other - (other > gone))
-    lost = {i.send for i in script if isinstance(i.event, SendEvent) and not _remains(i.event, names)}
-    return tuple(_named(i, names) for i in script if i.send not in lost and _is_there(i, names))
+        mapping[removed] = mapping.get(other, other - (other > removed))
+    lost = {i.send for i in script if isinstance(i.event, SendEvent) and not _send_survives(i.event, mapping)}
+    return tuple(_map_processes(i, mapping) for i in script if i.send not in lost and _intent_survives(i, mapping))
 
 
-def _most(script: Script) -> int:
-    actors = [p for i in script for p in (*_actors(i.event), *_addressed(i.event), i.sender or 0)]
+def _highest_process(script: Script) -> int:
+    actors = [p for i in script for p in (*_actors(i.event), *_addressees(i.event), i.sender or 0)]
     return max(actors, default=1)
 
 
-def _remains(event: SendEvent, names: dict[int, int]) -> bool:
+def _send_survives(event: SendEvent, mapping: dict[int, int]) -> bool:
     """Return whether a send still has a sender and a destination. Merging never makes it self-addressed."""
-    return event.process in names and bool(_dests(event, names))
+    return event.process in mapping and bool(_map_destinations(event, mapping))
 
 
-def _is_there(intent: Intent, names: dict[int, int]) -> bool:
-    return all(p in names for p in _actors(intent.event)) and (intent.sender is None or intent.sender in names)
+def _intent_survives(intent: Intent, mapping: dict[int, int]) -> bool:
+    return all(p in mapping for p in _actors(intent.event)) and (intent.sender is None or intent.sender in mapping)
 
 
-def _dests(event: SendEvent, names: dict[int, int]) -> frozenset[int]:
-    own = {names[event.process]} if event.process in event.dests else set()
-    others = {names[d] for d in event.dests if d in names} - {names[event.process]}
+def _map_destinations(event: SendEvent, mapping: dict[int, int]) -> frozenset[int]:
+    own = {mapping[event.process]} if event.process in event.dests else set()
+    others = {mapping[d] for d in event.dests if d in mapping} - {mapping[event.process]}
     return frozenset(own | others)
 
 
-def _named(intent: Intent, names: dict[int, int]) -> Intent:
+def _map_processes(intent: Intent, mapping: dict[int, int]) -> Intent:
     event = intent.event
     if isinstance(event, SendEvent):
-        event = event._replace(process=names[event.process], dests=_dests(event, names))
+        event = event._replace(process=mapping[event.process], dests=_map_destinations(event, mapping))
     elif not isinstance(event, JointEvent):
-        event = event._replace(process=names[event.process])
-    return intent._replace(event=event, sender=None if intent.sender is None else names[intent.sender])
+        event = event._replace(process=mapping[event.process])
+    return intent._replace(event=event, sender=None if intent.sender is None else mapping[intent.sender])
 
 
-def _uncounted(script: Script, place: int) -> Script:
-    actors = _actors(script[place].event)
-    number = 1 + sum(_actors(intent.event) == actors for intent in script[:place])
+def _remove_and_renumber(script: Script, index: int) -> Script:
+    actors = _actors(script[index].event)
+    number = 1 + sum(_actors(intent.event) == actors for intent in script[:index])
     later = []
-    for intent in script[place + 1 :]:
+    for intent in script[index + 1 :]:
         chosen = _alternative(intent)
         is_counted = _actors(intent.event) == actors and chosen >= number
-        later.append(intent._replace(event=_choosing(intent.event, chosen - 1)) if is_counted else intent)
-    return (*script[:place], *later)
+        later.append(intent._replace(event=_set_alternative(intent.event, chosen - 1)) if is_counted else intent)
+    return (*script[:index], *later)
 
 
 def _chunks(items: list[int | None] | list[int]) -> Iterator[frozenset[int | None]]:

@@ -9,38 +9,38 @@ from __future__ import annotations
 from ..calls import ModelCalls
 from ..engine import Limits
 from ..errors import PrecedeError, UsageError
-from ..exploration import examine
+from ..exploration import model_check
 from ..loading import LoadedModel, load_model
-from ..properties import UserProperty, name_of, select_properties
-from ..question import Question
+from ..properties import UserProperty, property_name, select_properties
+from ..question import Problem
 from ..run import Run
-from ..run.judge import Judge
-from ..run.violations import Loop
+from ..run.judge import Monitor
+from ..run.violations import LoopMonitor
 from ..scenario import parse_scenario, scripted_bounds
 from ..trace import Trace
 from ..trace.values import printable
-from .scenario_text import chosen_readings, chosen_settings
+from .scenario_text import reading_arguments, setting_arguments
 
-MOST_STATES, SECONDS = 20_000, 10.0
+MAX_STATES, MAX_SECONDS = 20_000, 10.0
 """Limits for the search that checks whether the model raises an error in another run of the scenario."""
-CHANGED = "precede ablate"
+ABLATION_SOURCE = "precede ablate"
 """A trace whose `source` starts with this comes from a model with a step removed."""
 
 
-def require_shown(trace: Trace, text: str, model: str | None = None) -> None:
+def require_reproduced(trace: Trace, text: str, model: str | None = None) -> None:
     """Raise UsageError unless the scenario `text` allows the run of `trace` and reproduces its violation.
 
     A trace never makes precede load code. So a user's model is replayed only if `model` names it, and a user's property
     is not evaluated: only the run is checked.
     """
     source = f"the trace was made by {printable(trace.source)[:200]}"
-    if trace.program or (model is None and _names_a_file(trace.model)):
-        if trace.source.startswith(CHANGED):
+    if trace.program or (model is None and _is_file_reference(trace.model)):
+        if trace.source.startswith(ABLATION_SOURCE):
             raise UsageError(f"a scenario runs the whole model and cannot show this violation: {source}")
         return
     try:
-        loaded = load_model(model or trace.model, chosen_readings(trace), chosen_settings(trace))
-        reason = _why_not(trace, text, loaded)
+        loaded = load_model(model or trace.model, reading_arguments(trace), setting_arguments(trace))
+        reason = _explain_mismatch(trace, text, loaded)
     except PrecedeError as error:
         reason = str(error)
     if reason is not None:
@@ -48,38 +48,38 @@ def require_shown(trace: Trace, text: str, model: str | None = None) -> None:
         raise UsageError(f"no scenario can show this {what} with `precede check`: {reason}; {source}")
 
 
-def _names_a_file(name: str) -> bool:
+def _is_file_reference(name: str) -> bool:
     return ":" in name or name.endswith(".py")
 
 
-def _why_not(trace: Trace, text: str, loaded: LoadedModel) -> str | None:
+def _explain_mismatch(trace: Trace, text: str, loaded: LoadedModel) -> str | None:
     """Return why the recorded run does not reproduce the violation under the scenario; None if it does."""
     scenario = parse_scenario(text, "of the trace")
     bounds = scripted_bounds(scenario, trace.bounds)
     run = Run(ModelCalls(loaded, bounds), bounds, scenario)
-    item = _judged(trace, loaded)
-    judge, loop = Judge(() if item is None else (item,)), Loop(name_of(item or "Delivery"))
-    wrong = judge.wrong_at_start(run)
+    item = _violated_property(trace, loaded)
+    monitor, loop = Monitor(() if item is None else (item,)), LoopMonitor(property_name(item or "Delivery"))
+    violated = monitor.wrong_at_start(run)
     for number, event in enumerate(trace.schedule[: trace.violated_after]):
         if number == trace.loop:
-            loop.see(run, None)
+            loop.observe(run, None)
         before = dict(run.locals)
         taken = run.take(event)
-        wrong |= judge.wrong_after(run, before, taken)
+        violated |= monitor.wrong_after(run, before, taken)
         if trace.loop is not None and number >= trace.loop:
-            loop.see(run, taken)
+            loop.observe(run, taken)
     if item is None:
         return None
-    if wrong or judge.is_stuck(run) or (trace.loop is not None and loop.starves(run)):
+    if violated or monitor.is_stuck(run) or (trace.loop is not None and loop.is_fair_violation(run)):
         if bounds.restarts:  # a restarted model can fail in another run of the script, which ends the search
-            examine(Question(run.calls, bounds, (item,), scenario, limits=Limits(MOST_STATES, SECONDS)))
+            model_check(Problem(run.calls, bounds, (item,), scenario, limits=Limits(MAX_STATES, MAX_SECONDS)))
         return None
     return f"the model {printable(trace.model)} does not violate it in this run"
 
 
-def _judged(trace: Trace, loaded: LoadedModel) -> str | UserProperty | None:
+def _violated_property(trace: Trace, loaded: LoadedModel) -> str | UserProperty | None:
     """Return the violated property; None if there is none or if the user wrote it."""
     property = trace.violation.property if trace.violation else None
-    if property is None or _names_a_file(property):
+    if property is None or _is_file_reference(property):
         return None
     return select_properties([property], loaded.model, trace.model)[0]

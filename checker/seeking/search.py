@@ -14,31 +14,31 @@ from random import Random
 
 from ..bounds import Bounds
 from ..engine import Limits
-from ..engine.limits import Watch
+from ..engine.limits import LimitMonitor
 from ..loading import LoadedModel
-from ..properties import UserProperty, name_of
+from ..properties import UserProperty, property_name
 from ..result import Schedule, SendEvent
-from ..run.judge import Judge
-from .call_cache import RememberedCalls
-from .intents import Script, intents_of
-from .mutations import mutated
-from .preferences import preference
+from ..run.judge import Monitor
+from .call_cache import CachedCalls
+from .intents import Script, build_script
+from .mutations import mutate
+from .preferences import draw_biases
 from .walks import Walk
 
-GUIDED = 0.5
+MUTATION_RATE = 0.5
 """The share of runs that are mutations of corpus runs, once the corpus is not empty."""
 
-RARE = 3
+RARITY_THRESHOLD = 3
 """A run joins the corpus if it has a feature that at most this many runs have had."""
 
-MOST_KEPT = 256
+MAX_CORPUS_SIZE = 256
 
-TOURNAMENT = 4
+TOURNAMENT_SIZE = 4
 """The next run to mutate is the best of this many corpus runs, drawn at random."""
 
 
 @dataclass(frozen=True)
-class Sighting:
+class Discovery:
     """When a violation was found, and the schedule that leads to it.
 
     `run` counts from 1. `steps` and `seconds` count from the start of the whole search.
@@ -51,98 +51,100 @@ class Sighting:
 
 
 @dataclass
-class Sought:
+class SearchStatistics:
     """The counters of a search, and the first discovery of each violated property."""
 
     runs: int = 0
     steps: int = 0
     sends: int = 0
     deliveries: int = 0
-    kept: int = 0
+    corpus_size: int = 0
     seconds: float = 0.0
     stopped: str = ""
-    found: dict[str, Sighting] = field(default_factory=dict)
+    found: dict[str, Discovery] = field(default_factory=dict)
 
 
-class Seeking:
+class GuidedSearch:
     """One guided random search. For a given seed, the i-th run is always the same, whatever the limits."""
 
     def __init__(
         self, loaded: LoadedModel, bounds: Bounds, properties: tuple[str | UserProperty, ...], seed: int = 0
     ) -> None:
         self.bounds = bounds
-        self.calls = RememberedCalls(loaded, bounds)
+        self.calls = CachedCalls(loaded, bounds)
         self.seed = seed
-        self.sought = Sought()
-        self._open = {name_of(p): p for p in properties}
-        self._seen: Counter[Hashable] = Counter()
+        self.statistics = SearchStatistics()
+        self._undecided = {property_name(p): p for p in properties}
+        self._feature_counts: Counter[Hashable] = Counter()
         self._corpus: list[tuple[Script, Hashable]] = []
 
-    def seek(
+    def run(
         self, runs: int, seconds: float | None = None, on_text: Callable[[str], None] = lambda text: None
-    ) -> Sought:
+    ) -> SearchStatistics:
         """Search until every property is violated, `runs` runs are done, time is up or the user presses Ctrl-C."""
-        sought = self.sought
-        with Watch(Limits(seconds=seconds), None) as watch:
-            while self._open and sought.runs < runs and not watch.interrupted():
+        stats = self.statistics
+        with LimitMonitor(Limits(seconds=seconds), None) as watch:
+            while self._undecided and stats.runs < runs and not watch.is_interrupted():
                 self._run_once(watch)
-                on_text(self._text(watch.seconds))
-            sought.seconds = watch.seconds
-        sought.kept = len(self._corpus)
-        sought.stopped = watch.reason or (f"all {sought.runs:,} runs are done" if self._open else "")
-        return sought
+                on_text(self._format_progress(watch.seconds))
+            stats.seconds = watch.seconds
+        stats.corpus_size = len(self._corpus)
+        stats.stopped = watch.reason or (f"all {stats.runs:,} runs are done" if self._undecided else "")
+        return stats
 
-    def _run_once(self, watch: Watch) -> None:
-        sought = self.sought
-        choose = Random(f"{self.seed} {sought.runs}")
-        sought.runs += 1
-        wanted = preference(self.bounds, choose)
+    def _run_once(self, watch: LimitMonitor) -> None:
+        stats = self.statistics
+        rng = Random(f"{self.seed} {stats.runs}")
+        stats.runs += 1
+        biases = draw_biases(self.bounds, rng)
         self.calls.covered.clear()
-        walk = Walk(self.calls, self.bounds, Judge(tuple(self._open.values())), wanted, choose)
+        walk = Walk(self.calls, self.bounds, Monitor(tuple(self._undecided.values())), biases, rng)
         script: Script = ()
-        if self._corpus and choose.random() < GUIDED:
-            script = mutated(self._chosen(choose), self.bounds, wanted, choose)
-        walk.go(script)
-        for name, steps in walk.wrong.items():
-            if self._open.pop(name, None) is not None:
+        if self._corpus and rng.random() < MUTATION_RATE:
+            script = mutate(self._select_from_corpus(rng), self.bounds, biases, rng)
+        walk.execute(script)
+        for name, steps in walk.violations.items():
+            if self._undecided.pop(name, None) is not None:
                 schedule = tuple(walk.schedule[:steps])
-                sought.found[name] = Sighting(sought.runs, sought.steps + steps, watch.seconds, schedule)
-        sought.steps += len(walk.schedule)
-        sought.sends += sum(isinstance(event, SendEvent) for event in walk.schedule)
-        sought.deliveries += walk.deliveries
-        did = traits(walk, self.calls)
-        self._seen.update(did)
-        rare = [trait for trait in did if self._seen[trait] <= RARE]
+                stats.found[name] = Discovery(stats.runs, stats.steps + steps, watch.seconds, schedule)
+        stats.steps += len(walk.schedule)
+        stats.sends += sum(isinstance(event, SendEvent) for event in walk.schedule)
+        stats.deliveries += walk.deliveries
+        features = extract_features(walk, self.calls)
+        self._feature_counts.update(features)
+        rare = [feature for feature in features if self._feature_counts[feature] <= RARITY_THRESHOLD]
         if rare:
-            self._keep(walk, min(rare, key=lambda trait: (self._seen[trait], repr(trait))), choose)
+            self._add_to_corpus(
+                walk, min(rare, key=lambda feature: (self._feature_counts[feature], repr(feature))), rng
+            )
 
-    def _chosen(self, choose: Random) -> Script:
+    def _select_from_corpus(self, rng: Random) -> Script:
         """Draw a few corpus runs and return the one with the rarest feature."""
-        some = choose.sample(self._corpus, min(len(self._corpus), TOURNAMENT))
-        script, _ = min(some, key=lambda kept: self._seen[kept[1]])
+        some = rng.sample(self._corpus, min(len(self._corpus), TOURNAMENT_SIZE))
+        script, _ = min(some, key=lambda kept: self._feature_counts[kept[1]])
         return script
 
-    def _keep(self, walk: Walk, rarest: Hashable, choose: Random) -> None:
-        kept = intents_of(self.calls, self.bounds, tuple(walk.schedule)), rarest
-        if len(self._corpus) < MOST_KEPT:
+    def _add_to_corpus(self, walk: Walk, rarest: Hashable, rng: Random) -> None:
+        kept = build_script(self.calls, self.bounds, tuple(walk.schedule)), rarest
+        if len(self._corpus) < MAX_CORPUS_SIZE:
             self._corpus.append(kept)
         else:
-            self._corpus[choose.randrange(MOST_KEPT)] = kept
+            self._corpus[rng.randrange(MAX_CORPUS_SIZE)] = kept
 
-    def _text(self, seconds: float) -> str:
-        sought = self.sought
-        rate = sought.runs / seconds if seconds else 0
-        return f"{sought.runs:,} runs, {sought.steps:,} steps, {len(self._corpus)} kept, {rate:,.0f} runs/s"
+    def _format_progress(self, seconds: float) -> str:
+        stats = self.statistics
+        rate = stats.runs / seconds if seconds else 0
+        return f"{stats.runs:,} runs, {stats.steps:,} steps, {len(self._corpus)} kept, {rate:,.0f} runs/s"
 
 
-def traits(walk: Walk, calls: RememberedCalls) -> set[Hashable]:
+def extract_features(walk: Walk, calls: CachedCalls) -> set[Hashable]:
     """Return coarse features of a run, by which the search recognises rare behaviour."""
-    did: set[Hashable] = set(calls.covered)
+    features: set[Hashable] = set(calls.covered)
     for local in walk.run.locals.values():
         if not local.down:
             asserted = calls.facts_of_state(local.state)
-            did.add(("facts", None if asserted is None else len(asserted)))
-            did.add(("known", len(local.past.sent), len(local.past.required())))
-    did.add(("waits", walk.waits))
-    did.update(("overtaken", *far) for far in walk.reached)
-    return did
+            features.add(("facts", None if asserted is None else len(asserted)))
+            features.add(("known", len(local.past.sent), len(local.past.required())))
+    features.add(("waits", walk.waits))
+    features.update(("overtaken", *far) for far in walk.overtaking)
+    return features

@@ -10,32 +10,32 @@ from typing import Any
 
 from ..calls import ModelCalls
 from ..engine import Limits, Progress
-from ..engine.limits import Watch
+from ..engine.limits import LimitMonitor
 from ..errors import HOLDS, INCOMPLETE, UsageError
 from ..formats import SHRUNK
 from ..loading import LoadedModel
-from ..properties import UserProperty, name_of, select_properties
-from ..result import Witness
+from ..properties import UserProperty, property_name, select_properties
+from ..result import Counterexample
 from ..run import Run
-from ..run.explanations import explain_lasso, taken_and_explained
+from ..run.explanations import explain_lasso, replay_and_explain
 from ..stop_reason import INTERRUPTED, is_interrupt
-from ..trace import Trace, record
+from ..trace import Trace, record_trace
 from ..trace.values import printable
-from .intents import Followed
-from .shrinking import Shrinking, measure
-from .smaller_bounds import Answer, Exhausting
+from .intents import ViolatingRun
+from .shrinking import Shrinker, measure_run
+from .smaller_bounds import SmallerRunResult, SmallerRunSearch
 
 SOURCE = "precede trace shrink"
-QUESTIONS = ("processes", "sends", "steps")
+MINIMIZED = ("processes", "sends", "steps")
 """The quantities to minimise, the most important first."""
-SINGLE = {"processes": "process", "sends": "send", "steps": "step", "destinations": "destination"}
-NAMES = tuple(SINGLE)
-ORDER = "the fewest processes count first, then the fewest sends, then the fewest steps"
+SINGULAR = {"processes": "process", "sends": "send", "steps": "step", "destinations": "destination"}
+QUANTITIES = tuple(SINGULAR)
+ORDER_NOTE = "the fewest processes count first, then the fewest sends, then the fewest steps"
 """The order of runs by size, in words."""
 
 
 @dataclass
-class Shrunk:
+class ShrinkResult:
     """A violating run after shrinking.
 
     `results` says, for processes, sends and steps, whether a run with fewer of them violates; it is empty if smaller
@@ -48,13 +48,13 @@ class Shrunk:
     tried: int
     stopped: str | None
     seconds: float
-    answers: dict[str, Answer] = field(default_factory=dict)
+    results: dict[str, SmallerRunResult] = field(default_factory=dict)
 
     @property
     def is_smallest(self) -> bool:
         """Whether no violating run with at most as many sends is smaller. Runs are ordered by processes, then sends,
         then steps, so a smallest run can have more steps than the original one."""
-        return len(self.answers) == len(QUESTIONS) and all(answer.holds for answer in self.answers.values())
+        return len(self.results) == len(MINIMIZED) and all(outcome.holds for outcome in self.results.values())
 
     @property
     def verdict(self) -> str:
@@ -70,7 +70,7 @@ class Shrunk:
 
     def lines(self) -> Iterator[str]:
         """Yield the sizes before and after, and whether the run is proved smallest."""
-        return lines(self)
+        return format_report(self)
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace shrink --json`."""
@@ -80,24 +80,24 @@ class Shrunk:
             readings=self.trace.readings,
             property=self.trace.violation.property,
             explanation=self.trace.violation.explanation,
-            before=dict(zip(NAMES, self.before, strict=True)),
-            after=dict(zip(NAMES, self.after, strict=True)),
+            before=dict(zip(QUANTITIES, self.before, strict=True)),
+            after=dict(zip(QUANTITIES, self.after, strict=True)),
             tried=self.tried,
-            proved={question: self._proved(question) for question in QUESTIONS},
-            reasons={question: self._reason(question) for question in QUESTIONS},
+            proved={quantity: self._is_proved(quantity) for quantity in MINIMIZED},
+            reasons={quantity: self._reason_unproved(quantity) for quantity in MINIMIZED},
             verdict=self.verdict,
             stopped=self.stopped,
             seconds=round(self.seconds, 3),
             exit_code=self.exit_code,
         )
 
-    def _proved(self, question: str) -> bool:
-        return question in self.answers and self.answers[question].holds
+    def _is_proved(self, quantity: str) -> bool:
+        return quantity in self.results and self.results[quantity].holds
 
-    def _reason(self, question: str) -> str | None:
-        if self._proved(question):
+    def _reason_unproved(self, quantity: str) -> str | None:
+        if self._is_proved(quantity):
             return None
-        return self.answers[question].why if question in self.answers else "not explored"
+        return self.results[quantity].why if quantity in self.results else "not explored"
 
 
 def select_violated_property(trace: Trace, loaded: LoadedModel, name: str | None) -> str | UserProperty:
@@ -123,81 +123,85 @@ def shrink_trace(
     seconds: float | None = None,
     on_text: Callable[[str], None] = lambda text: None,
     on_progress: Callable[[Progress], None] | None = None,
-) -> Shrunk:
+) -> ShrinkResult:
     """Shrink the run of `trace` as long as it violates `item`, the property that the trace names.
 
     Then explore bounds with fewer processes, sends or steps, for at most `explore_seconds` each (None: not at all), and
     shrink any violation found there. Raises NoViolation, or ImpossibleStep if the current model cannot take the run.
     """
     started = perf_counter()
-    with Watch(Limits(seconds=seconds), None) as watch:
-        shrinking = Shrinking(loaded, item, watch.interrupted, on_text)
-        found = shrinking.start(trace.bounds, trace.schedule, trace.loop)
-        before = trace.bounds.processes, *measure(found)[1:4]
-        found = shrinking.shrink(found)
-    answers: dict[str, Answer] = {}
+    with LimitMonitor(Limits(seconds=seconds), None) as watch:
+        shrinker = Shrinker(loaded, item, watch.is_interrupted, on_text)
+        found = shrinker.replay(trace.bounds, trace.schedule, trace.loop)
+        before = trace.bounds.processes, *measure_run(found)[1:4]
+        found = shrinker.shrink(found)
+    results: dict[str, SmallerRunResult] = {}
     if explore_seconds is not None and watch.reason is None:
-        exhausting = Exhausting(loaded, item, explore_seconds, on_progress)
-        found, answers = _exhausted(shrinking, exhausting, found)
-    if any(is_interrupt(answer.why) for answer in answers.values()):
+        search = SmallerRunSearch(loaded, item, explore_seconds, on_progress)
+        found, results = _minimize(shrinker, search, found)
+    if any(is_interrupt(outcome.why) for outcome in results.values()):
         watch.reason = INTERRUPTED
-    small = recorded(loaded, found, item, SOURCE)
+    small = record_found_run(loaded, found, item, SOURCE)
     spent = perf_counter() - started
-    return Shrunk(small, before, measure(found)[:4], shrinking.tried, watch.reason, spent, answers)
+    return ShrinkResult(small, before, measure_run(found)[:4], shrinker.tried, watch.reason, spent, results)
 
 
-def _exhausted(shrinking: Shrinking, exhausting: Exhausting, found: Followed) -> tuple[Followed, dict[str, Answer]]:
+def _minimize(
+    shrinker: Shrinker, search: SmallerRunSearch, found: ViolatingRun
+) -> tuple[ViolatingRun, dict[str, SmallerRunResult]]:
     """Alternate exploring and shrinking until no smaller violation exists; return the run and the last results."""
     while True:
-        answers: dict[str, Answer] = {}
-        for question in QUESTIONS:
-            answers[question] = answer = getattr(exhausting, f"fewer_{question}")(found)
-            if answer.witness is not None or is_interrupt(answer.why):
+        results: dict[str, SmallerRunResult] = {}
+        for quantity in MINIMIZED:
+            results[quantity] = outcome = getattr(search, f"fewer_{quantity}")(found)
+            if outcome.witness is not None or is_interrupt(outcome.why):
                 break
-        if answer.witness is None or answer.bounds is None:
-            return found, answers
-        witness = answer.witness
-        found = shrinking.shrink(shrinking.start(answer.bounds, witness.schedule, witness.loop))
+        if outcome.witness is None or outcome.bounds is None:
+            return found, results
+        witness = outcome.witness
+        found = shrinker.shrink(shrinker.replay(outcome.bounds, witness.schedule, witness.loop))
 
 
-def recorded(loaded: LoadedModel, found: Followed, item: str | UserProperty, source: str) -> Trace:
+def record_found_run(loaded: LoadedModel, found: ViolatingRun, item: str | UserProperty, source: str) -> Trace:
     """Record the run as a trace, with an explanation of the violation at its end."""
     calls = ModelCalls(loaded, found.bounds)
-    witness = _explained(Run(calls, found.bounds), found, item)
-    return record(calls, found.bounds, found.schedule, property=name_of(item), witness=witness, source=source)
+    witness = _build_counterexample(Run(calls, found.bounds), found, item)
+    return record_trace(
+        calls, found.bounds, found.schedule, property=property_name(item), witness=witness, source=source
+    )
 
 
-def _explained(run: Run, found: Followed, item: str | UserProperty) -> Witness:
+def _build_counterexample(run: Run, found: ViolatingRun, item: str | UserProperty) -> Counterexample:
     if found.loop is None:
-        return taken_and_explained(run, item, found.schedule)
-    return explain_lasso(run, name_of(item), found.schedule, found.loop)
+        return replay_and_explain(run, item, found.schedule)
+    return explain_lasso(run, property_name(item), found.schedule, found.loop)
 
 
-def lines(small: Shrunk) -> Iterator[str]:
+def format_report(small: ShrinkResult) -> Iterator[str]:
     """Yield the report: how much was removed, how much remains, and whether a smaller violation can exist."""
-    violation, after = small.trace.violation, dict(zip(NAMES, small.after, strict=True))
+    violation, after = small.trace.violation, dict(zip(QUANTITIES, small.after, strict=True))
     assert violation is not None
-    before = dict(zip(NAMES, small.before, strict=True))
-    gone = {what: before[what] - after[what] for what in NAMES if before[what] > after[what]}
+    before = dict(zip(QUANTITIES, small.before, strict=True))
+    gone = {what: before[what] - after[what] for what in QUANTITIES if before[what] > after[what]}
     yield f"{small.trace.model}: {violation.property} is violated: {violation.explanation}"
-    yield f"left: {_listed(after)}; gone: {_listed(gone) or 'nothing'} ({small.tried:,} smaller runs tried)"
-    if longer := {what: after[what] - before[what] for what in NAMES if before[what] < after[what]}:
-        yield f"it has {_listed(longer)} more than the run that was given: {ORDER}"
-    processes, most, steps = (_listed({what: after[what]}) for what in ("processes", "sends", "steps"))
-    for question, size in (
+    yield f"left: {_format_counts(after)}; gone: {_format_counts(gone) or 'nothing'} ({small.tried:,} smaller runs tried)"
+    if longer := {what: after[what] - before[what] for what in QUANTITIES if before[what] < after[what]}:
+        yield f"it has {_format_counts(longer)} more than the run that was given: {ORDER_NOTE}"
+    processes, most, steps = (_format_counts({what: after[what]}) for what in ("processes", "sends", "steps"))
+    for quantity, size in (
         ("processes", f"fewer than {processes} and at most {most}"),
         ("sends", f"{processes} and fewer than {most}"),
         ("steps", f"{processes}, {most} and fewer than {steps}"),
     ):
-        if (answer := small.answers.get(question)) is not None:
-            unknown = f"  not known whether a run with {size} violates it: {answer.why}"
-            yield f"  no run with {size} violates it" if answer.holds else unknown
+        if (outcome := small.results.get(quantity)) is not None:
+            unknown = f"  not known whether a run with {size} violates it: {outcome.why}"
+            yield f"  no run with {size} violates it" if outcome.holds else unknown
     yield {
-        "proved smallest": f"proved smallest of all violating runs with at most {most}: {ORDER}",
+        "proved smallest": f"proved smallest of all violating runs with at most {most}: {ORDER_NOTE}",
         "locally minimal": "locally minimal: nothing more can be left out, but not all smaller runs were explored",
         "stopped early": f"stopped early: {small.stopped}",
     }[small.verdict]
 
 
-def _listed(numbers: dict[str, int]) -> str:
-    return ", ".join(f"{number:,} {what if number != 1 else SINGLE[what]}" for what, number in numbers.items())
+def _format_counts(numbers: dict[str, int]) -> str:
+    return ", ".join(f"{number:,} {what if number != 1 else SINGULAR[what]}" for what, number in numbers.items())

@@ -14,24 +14,24 @@ from ..calls import ModelCalls
 from ..history import Past
 from ..result import Event, FaultEvent, ReceiveEvent, SendEvent
 from ..run import ImpossibleStep, Run, StepTaken
-from ..run.judge import Judge
+from ..run.judge import Monitor
 from ..run.local import Transit
-from .intents import Follower, Script
-from .preferences import Preference, destinations
+from .intents import IntentResolver, Script
+from .preferences import Biases, draw_destinations
 
-LONGEST = 300
+MAX_STEPS = 300
 """A run is cut off after this many steps."""
 
-TRIES = 4
+SEND_ATTEMPTS = 4
 """How many destination sets are tried when the model refuses to send."""
 
-LEFT_LATE = 0.5
+P_LATE_AFTER_SCRIPT = 0.5
 """The probability that a packet still in transit at the end of a script becomes late."""
 
-ALONE = 0.7
+P_INTERNAL_STEP = 0.7
 """The probability of an internal or joint step when no packet, except late ones, can be received."""
 
-FAULTY = 0.1
+P_FAULT = 0.1
 """The probability of a fault before each step, as long as the bounds allow one."""
 
 
@@ -42,131 +42,131 @@ class Walk:
     `overtaking` collects the values of `measure_overtaking` along the run. `deliveries` counts the deliveries.
     """
 
-    def __init__(self, calls: ModelCalls, bounds: Bounds, judge: Judge, wanted: Preference, choose: Random) -> None:
+    def __init__(self, calls: ModelCalls, bounds: Bounds, monitor: Monitor, biases: Biases, rng: Random) -> None:
         self.run = Run(calls, bounds)
         self.schedule: list[Event] = []
-        self.wrong: dict[str, int] = dict.fromkeys(judge.wrong_at_start(self.run), 0)
-        self._bounds, self._judge, self._wanted, self._choose = bounds, judge, wanted, choose
+        self.violations: dict[str, int] = dict.fromkeys(monitor.wrong_at_start(self.run), 0)
+        self._bounds, self._monitor, self._biases, self._rng = bounds, monitor, biases, rng
         self._priority: dict[int, float] = {}
         self._late: set[int] = set()
-        self.reached: set[tuple[int, int]] = set()
+        self.overtaking: set[tuple[int, int]] = set()
         self.deliveries = 0
         self._waited: set[int] = set()
-        self._sender: int | None = None
-        self._deliverer: int | None = None
+        self._last_sender: int | None = None
+        self._last_deliverer: int | None = None
 
     @property
     def waits(self) -> int:
         """The number of packets that could not be received when they were first in line."""
         return len(self._waited)
 
-    def go(self, script: Script = ()) -> None:
+    def execute(self, script: Script = ()) -> None:
         """Follow the script, then take biased random steps until the run ends."""
-        follower = Follower(self.run)
+        resolver = IntentResolver(self.run)
         for intent in script:
-            event = follower.event(intent)
-            if event is not None and self._take(event):
-                follower.note(intent)
+            event = resolver.resolve(intent)
+            if event is not None and self._try_event(event):
+                resolver.record(intent)
         if script:
-            self._late.update(number for number in self.run.in_transit if self._choose.random() < LEFT_LATE)
-        while len(self.schedule) < LONGEST:
-            if not self._go_on():
-                if self._judge.is_stuck(self.run):
-                    self._note(frozenset({"Delivery"}))
+            self._late.update(number for number in self.run.in_transit if self._rng.random() < P_LATE_AFTER_SCRIPT)
+        while len(self.schedule) < MAX_STEPS:
+            if not self._take_random_step():
+                if self._monitor.is_stuck(self.run):
+                    self._record_violations(frozenset({"Delivery"}))
                 return
 
-    def _go_on(self) -> bool:
+    def _take_random_step(self) -> bool:
         """Take one more step; return False if none was possible."""
-        choose, wanted = self._choose, self._wanted
-        if any(self._bounds.faults) and choose.random() < FAULTY and self._fail():
+        rng, biases = self._rng, self._biases
+        if any(self._bounds.faults) and rng.random() < P_FAULT and self._try_fault():
             return True
-        if choose.random() < wanted.sending and self._send():
+        if rng.random() < biases.sending and self._try_send():
             return True
-        if self._receive(late=False) or (choose.random() < ALONE and self._step_alone()):
+        if self._try_receive(late=False) or (rng.random() < P_INTERNAL_STEP and self._try_internal_step()):
             return True
-        if self._late and choose.random() < wanted.released and self._receive(late=True):
+        if self._late and rng.random() < biases.released and self._try_receive(late=True):
             return True
-        if self._judge.is_stuck(self.run):
-            self._note(frozenset({"Delivery"}))
-        return self._send() or self._receive(late=True) or self._step_alone()
+        if self._monitor.is_stuck(self.run):
+            self._record_violations(frozenset({"Delivery"}))
+        return self._try_send() or self._try_receive(late=True) or self._try_internal_step()
 
-    def _take(self, event: Event) -> bool:
+    def _try_event(self, event: Event) -> bool:
         before = dict(self.run.locals)
         try:
             taken = self.run.take(event)
         except ImpossibleStep:
             return False
         self.schedule.append(event)
-        self._rank(taken)
+        self._assign_priorities(taken)
         if isinstance(event, SendEvent):
-            self._sender = event.process
+            self._last_sender = event.process
         for _, process in taken.deliveries:
-            self._deliverer = process
+            self._last_deliverer = process
             self.deliveries += 1
-        self._note(self._judge.wrong_after(self.run, before, taken))
-        self.reached.update(overtaken(self.run.locals[p].past) for p, _ in taken.states)
+        self._record_violations(self._monitor.wrong_after(self.run, before, taken))
+        self.overtaking.update(measure_overtaking(self.run.locals[p].past) for p, _ in taken.states)
         return True
 
-    def _note(self, wrong: frozenset[str]) -> None:
-        for name in wrong:
-            self.wrong.setdefault(name, len(self.schedule))
+    def _record_violations(self, violated: frozenset[str]) -> None:
+        for name in violated:
+            self.violations.setdefault(name, len(self.schedule))
 
-    def _rank(self, taken: StepTaken) -> None:
+    def _assign_priorities(self, taken: StepTaken) -> None:
         for transit in taken.transmitted:
-            self._priority[transit.number] = self._choose.random()
-            is_slow = transit.packet.to == self._wanted.target and self._choose.random() < self._wanted.slow
-            if is_slow or self._choose.random() < self._wanted.late:
+            self._priority[transit.number] = self._rng.random()
+            is_slow = transit.packet.to == self._biases.target and self._rng.random() < self._biases.slow
+            if is_slow or self._rng.random() < self._biases.late:
                 self._late.add(transit.number)
 
-    def _send(self) -> bool:
-        choose, wanted, locals_ = self._choose, self._wanted, self.run.locals
-        if sum(local.sent for local in locals_.values()) >= wanted.sends:
+    def _try_send(self) -> bool:
+        rng, biases, locals_ = self._rng, self._biases, self.run.locals
+        if sum(local.sent for local in locals_.values()) >= biases.sends:
             return False
-        senders = choose.sample(wanted.members, len(wanted.members))
-        if self._sender is not None and choose.random() < wanted.again:
-            senders.insert(0, self._sender)
-        elif self._deliverer is not None and choose.random() < wanted.chained:
-            senders.insert(0, self._deliverer)
-        return any(self._send_from(p) for p in senders for _ in range(TRIES))
+        senders = rng.sample(biases.members, len(biases.members))
+        if self._last_sender is not None and rng.random() < biases.again:
+            senders.insert(0, self._last_sender)
+        elif self._last_deliverer is not None and rng.random() < biases.chained:
+            senders.insert(0, self._last_deliverer)
+        return any(self._try_send_from(p) for p in senders for _ in range(SEND_ATTEMPTS))
 
-    def _send_from(self, process: int) -> bool:
-        dests = destinations(self._bounds, process, self._wanted, self._choose)
-        return bool(dests) and self._take(SendEvent(process, dests, self._alternative(process, dests)))
+    def _try_send_from(self, process: int) -> bool:
+        dests = draw_destinations(self._bounds, process, self._biases, self._rng)
+        return bool(dests) and self._try_event(SendEvent(process, dests, self._draw_alternative(process, dests)))
 
-    def _alternative(self, process: int, dests: frozenset[int]) -> int:
-        return self._choose.choice(self.run.send_alternatives(process, dests) or [0])
+    def _draw_alternative(self, process: int, dests: frozenset[int]) -> int:
+        return self._rng.choice(self.run.send_alternatives(process, dests) or [0])
 
-    def _receive(self, late: bool) -> bool:
+    def _try_receive(self, late: bool) -> bool:
         """Receive the receivable packet of highest priority, among the late packets or among the others."""
         ready = [t for t in self.run.in_transit.values() if (t.number in self._late) == late]
         ready.sort(key=lambda t: self._priority[t.number])
         for transit in ready:
             if self.run.receivable(transit):
-                return self._take(self._receipt(transit))
+                return self._try_event(self._draw_receipt(transit))
             self._waited.add(transit.number)
         return False
 
-    def _receipt(self, transit: Transit) -> ReceiveEvent:
-        alternative = self._choose.randrange(self.run.offers(transit))
+    def _draw_receipt(self, transit: Transit) -> ReceiveEvent:
+        alternative = self._rng.randrange(self.run.offers(transit))
         if self.run.is_short:
             return ReceiveEvent(transit.packet.to, transit.message, alternative)
         place = self.run.place_of(transit)
         return ReceiveEvent(transit.packet.to, transit.message, alternative, transit.packet.sender, place)
 
-    def _step_alone(self) -> bool:
+    def _try_internal_step(self) -> bool:
         """Take a random internal or joint step; return False if there is none."""
         events: tuple[Event, ...] = (*self.run.enabled_internals(), *self.run.enabled_joints())
-        return bool(events) and self._take(self._choose.choice(events))
+        return bool(events) and self._try_event(self._rng.choice(events))
 
-    def _fail(self) -> bool:
+    def _try_fault(self) -> bool:
         faults = self.run.enabled_faults()
         if not faults:
             return False
-        fault = self._choose.choice(faults)
-        return isinstance(fault, FaultEvent) and self._take(fault)
+        fault = self._rng.choice(faults)
+        return isinstance(fault, FaultEvent) and self._try_event(fault)
 
 
-def overtaken(past: Past) -> tuple[int, int]:
+def measure_overtaking(past: Past) -> tuple[int, int]:
     """Measure how far a causal past has run ahead of its undelivered messages.
 
     Returns the number of undelivered copies, and the largest number of processes that sent causally after one of them.

@@ -3,7 +3,7 @@
 `handlers` turns a list of choices into a run, and `server` serves it over local HTTP.
 """
 
-from .answering import Stepping
+from .answering import Stepper
 from .server import serve
 
-__all__ = ["Stepping", "serve"]
+__all__ = ["Stepper", "serve"]

@@ -16,10 +16,10 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
 from ..errors import PrecedeError
-from .answering import Stepping, path_of
+from .answering import Stepper, parse_path
 
 LOOPBACK = "127.0.0.1"
-LARGEST_REQUEST = 64 * 1024
+MAX_REQUEST_BYTES = 64 * 1024
 HEADERS = {
     "Cache-Control": "no-store",
     "Referrer-Policy": "no-referrer",
@@ -35,12 +35,12 @@ class StepServer(ThreadingHTTPServer):
 
     daemon_threads = True
 
-    def __init__(self, stepping: Stepping, port: int = 0) -> None:
+    def __init__(self, stepping: Stepper, port: int = 0) -> None:
         """Listen on `port`, or on any free port if it is 0. Raises OSError if the port is in use."""
         super().__init__((LOOPBACK, port), Handler)
-        self.stepping = stepping
+        self.stepper = stepping
         self.token = secrets.token_urlsafe(24)
-        self.one_at_a_time = threading.Lock()
+        self.model_lock = threading.Lock()
 
     @property
     def port(self) -> int:
@@ -65,74 +65,74 @@ class Handler(BaseHTTPRequestHandler):
         """Serve the page."""
         parts = urlsplit(self.path)
         token = parse_qs(parts.query).get("token", [""])[0]
-        if not self._is_welcome(token):
+        if not self._authorise(token):
             return
         if parts.path != "/":
-            self._say(HTTPStatus.NOT_FOUND, "there is only one page\n")
+            self._send(HTTPStatus.NOT_FOUND, "there is only one page\n")
             return
-        self._answer("text/html; charset=utf-8", self.server.stepping.page)
+        self._respond_with("text/html; charset=utf-8", self.server.stepper.page)
 
     def do_POST(self) -> None:
         """Serve the run of the posted path, as viewer JSON, a trace file or a scenario."""
-        if not self._is_welcome(self.headers.get("X-Token", "")):
+        if not self._authorise(self.headers.get("X-Token", "")):
             return
         length = self.headers.get("Content-Length", "")
-        if not length.isdecimal() or int(length) > LARGEST_REQUEST:
-            self._say(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"a request has at most {LARGEST_REQUEST} bytes\n")
+        if not length.isdecimal() or int(length) > MAX_REQUEST_BYTES:
+            self._send(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"a request has at most {MAX_REQUEST_BYTES} bytes\n")
             return
         try:
-            found = json.loads(self.rfile.read(int(length)))
+            body = json.loads(self.rfile.read(int(length)))
         except (ValueError, RecursionError):
-            self._say(HTTPStatus.BAD_REQUEST, "a request is JSON\n")
+            self._send(HTTPStatus.BAD_REQUEST, "a request is JSON\n")
             return
-        stepping = self.server.stepping
-        answers: dict[str, tuple[str, Callable[[list[int]], str]]] = {
+        stepping = self.server.stepper
+        routes: dict[str, tuple[str, Callable[[list[int]], str]]] = {
             "/run": ("application/json", lambda path: json.dumps(stepping.state(path))),
             "/trace": ("application/json", stepping.trace),
             "/scenario": ("text/plain; charset=utf-8", stepping.scenario_text),
         }
-        if self.path not in answers:
-            self._say(HTTPStatus.NOT_FOUND, "there is /run, /trace and /scenario\n")
+        if self.path not in routes:
+            self._send(HTTPStatus.NOT_FOUND, "there is /run, /trace and /scenario\n")
             return
-        kind, answer = answers[self.path]
-        self._answer(kind, lambda: answer(path_of(found)))
+        kind, answer = routes[self.path]
+        self._respond_with(kind, lambda: answer(parse_path(body)))
 
     def log_message(self, format: str, *arguments: object) -> None:
         """Log nothing, because request URLs contain the token."""
 
-    def _is_welcome(self, token: str) -> bool:
+    def _authorise(self, token: str) -> bool:
         """Return whether the Host, Origin and token are valid. If not, send a 403 response."""
         hosts = {f"{name}:{self.server.port}" for name in (LOOPBACK, "localhost")}
         origin = self.headers.get("Origin")
         is_foreign = origin is not None and origin not in {f"http://{host}" for host in hosts}
         if self.headers.get("Host") not in hosts or is_foreign:
-            self._say(HTTPStatus.FORBIDDEN, "requests to another host, or from another site, are refused\n")
+            self._send(HTTPStatus.FORBIDDEN, "requests to another host, or from another site, are refused\n")
             return False
         if not hmac.compare_digest(token.encode(), self.server.token.encode()):
-            self._say(HTTPStatus.FORBIDDEN, "no token, or a wrong one: open the address that `precede step` prints\n")
+            self._send(HTTPStatus.FORBIDDEN, "no token, or a wrong one: open the address that `precede step` prints\n")
             return False
         return True
 
-    def _answer(self, kind: str, answer: Callable[[], str]) -> None:
+    def _respond_with(self, content_type: str, handler: Callable[[], str]) -> None:
         """Send the result of `handler`, under the lock that serialises calls of the model."""
         try:
-            with self.server.one_at_a_time:
-                text = answer()
+            with self.server.model_lock:
+                text = handler()
         except PrecedeError as error:
-            self._say(HTTPStatus.UNPROCESSABLE_ENTITY, f"{error}\n")
+            self._send(HTTPStatus.UNPROCESSABLE_ENTITY, f"{error}\n")
             return
-        self._say(HTTPStatus.OK, text, kind)
+        self._send(HTTPStatus.OK, text, content_type)
 
-    def _say(self, status: HTTPStatus, text: str, kind: str = "text/plain; charset=utf-8") -> None:
+    def _send(self, status: HTTPStatus, text: str, content_type: str = "text/plain; charset=utf-8") -> None:
         data = text.encode()
         self.send_response(status)
-        for name, value in {**HEADERS, "Content-Type": kind, "Content-Length": str(len(data))}.items():
+        for name, value in {**HEADERS, "Content-Type": content_type, "Content-Length": str(len(data))}.items():
             self.send_header(name, value)
         self.end_headers()
         self.wfile.write(data)
 
 
-def serve(stepping: Stepping, port: int, say: Callable[[str], None]) -> None:
+def serve(stepping: Stepper, port: int, say: Callable[[str], None]) -> None:
     """Call `say` with the URL, then serve until Ctrl-C. Raises OSError if the port is in use."""
     with StepServer(stepping, port) as server:
         say(server.address)

@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Any
 
 from ..bounds import Bounds
 from ..calls import ModelCalls
-from ..coverage import NEEDS
+from ..coverage import REQUIRED_EVENTS
 from ..errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, UsageError
 from ..formats import BOUNDED
 from ..progress import counted
-from ..result import ReceiveEvent, Schedule, SendEvent, Witness
+from ..result import Counterexample, ReceiveEvent, Schedule, SendEvent
 from ..run import ImpossibleStep, Run, Transit
-from ..run.explanations import explained
-from ..trace import Trace, record
+from ..run.explanations import explain_violation
+from ..trace import Trace, record_trace
 from ..trace.replay import replay
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class BoundedResult:
     bounds: Bounds
     steps: int
     findings: tuple[Finding, ...]
-    witnesses: dict[str, Witness]
+    witnesses: dict[str, Counterexample]
     stopped: str | None
     seconds: float
 
@@ -49,7 +49,7 @@ class BoundedResult:
 
     def nothing_judged(self, finding: Finding) -> str | None:
         """Explain why a property holds only vacuously; None if it does not, or if the search was stopped."""
-        needed = NEEDS[finding.name]
+        needed = REQUIRED_EVENTS[finding.name]
         if finding.is_violated or finding.steps < self.steps or needed in finding.happens:
             return None
         return f"nothing was judged: there are no {needed} in runs of at most {counted(self.steps, 'step')}"
@@ -105,7 +105,7 @@ class BoundedResult:
         )
 
 
-def algorithm_of(calls: ModelCalls) -> Algorithm:
+def load_encoding(calls: ModelCalls) -> Algorithm:
     """Return the SMT encoding of a model. Raises UsageError if the model, a reading or a parameter has none."""
     from precede.proofs.bounded import ALGORITHMS
 
@@ -118,7 +118,7 @@ def algorithm_of(calls: ModelCalls) -> Algorithm:
         raise UsageError(f"{loaded.name}: {error} (use `precede check`)") from None
 
 
-def judged(properties: Iterable[object], algorithm: Algorithm) -> tuple[str, ...]:
+def select_encoded_properties(properties: Iterable[object], algorithm: Algorithm) -> tuple[str, ...]:
     """Return the names of the properties. Raises UsageError for one that has no SMT encoding."""
     from precede.proofs.bounded import PROPERTIES
 
@@ -136,7 +136,7 @@ def judged(properties: Iterable[object], algorithm: Algorithm) -> tuple[str, ...
     return tuple(names)
 
 
-def witness_of(calls: ModelCalls, bounds: Bounds, finding: Finding) -> Witness:
+def build_counterexample(calls: ModelCalls, bounds: Bounds, finding: Finding) -> Counterexample:
     """Replay Z3's run on the Python model, and return its schedule with an explanation of the violation.
 
     Raises AssertionError if the run is impossible or violates nothing: the encoding then disagrees with the model.
@@ -144,44 +144,44 @@ def witness_of(calls: ModelCalls, bounds: Bounds, finding: Finding) -> Witness:
     if finding.run is None:
         raise ValueError(f"{finding.name} is not violated")
     try:
-        schedule, run = executed(calls, bounds, finding.run)
+        schedule, run = execute_steps(calls, bounds, finding.run)
     except ImpossibleStep as error:
         raise AssertionError(f"the model cannot do what Z3 found: {error}") from error
     try:
-        witness = explained(run, finding.name, schedule)
+        witness = explain_violation(run, finding.name, schedule)
     except AssertionError as error:
         raise AssertionError(f"the run that Z3 found does not violate {finding.name} of the model: {error}") from error
-    trace = trace_of(calls, bounds, finding.name, witness)
+    trace = record_schedule(calls, bounds, finding.name, witness)
     if replay(trace).violation != "there":
         raise AssertionError(f"the run that Z3 found does not violate {finding.name} of the model")
     return witness
 
 
-def trace_of(calls: ModelCalls, bounds: Bounds, property: str, witness: Witness) -> Trace:
+def record_schedule(calls: ModelCalls, bounds: Bounds, property: str, witness: Counterexample) -> Trace:
     """Record the counterexample as a trace."""
-    return record(calls, bounds, witness.schedule, property=property, witness=witness, source="precede bounded")
+    return record_trace(calls, bounds, witness.schedule, property=property, witness=witness, source="precede bounded")
 
 
-def executed(calls: ModelCalls, bounds: Bounds, found: Sequence[FoundStep]) -> tuple[Schedule, Run]:
+def execute_steps(calls: ModelCalls, bounds: Bounds, steps: Sequence[FoundStep]) -> tuple[Schedule, Run]:
     """Execute Z3's steps on the Python model; return them as a schedule, with the resulting run."""
     run = Run(calls, bounds)
     transmitted: list[tuple[Transit, ...]] = []
     schedule = []
-    for step in found:
-        event = _event(run, step, transmitted)
+    for step in steps:
+        event = _to_event(run, step, transmitted)
         schedule.append(event)
         transmitted.append(run.apply(event).transmitted)
     return tuple(schedule), run
 
 
-def _event(run: Run, step: FoundStep, transmitted: Sequence[tuple[Transit, ...]]) -> SendEvent | ReceiveEvent:
+def _to_event(run: Run, step: FoundStep, transmitted: Sequence[tuple[Transit, ...]]) -> SendEvent | ReceiveEvent:
     if step.kind == "send":
         return SendEvent(step.process, step.dests, step.depends_on)
-    meant = [t for t in transmitted[step.taken_from - 1] if t.packet.to == step.process]
-    meant = [t for t in meant if (t.message is None) == (step.kind == "signal")]
-    if not meant:
+    matching = [t for t in transmitted[step.taken_from - 1] if t.packet.to == step.process]
+    matching = [t for t in matching if (t.message is None) == (step.kind == "signal")]
+    if not matching:
         raise ImpossibleStep(f"process {step.process} receives what step {step.taken_from} does not transmit")
-    transit = meant[0]
+    transit = matching[0]
     alternative = step.depends_on if run.calls.loaded.readings.get("GK-9") == "b" else 0
     if run.is_short:
         return ReceiveEvent(step.process, transit.message, alternative)

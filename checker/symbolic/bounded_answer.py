@@ -1,4 +1,4 @@
-"""The result of Z3's bounded search with its counterexample as a run, in the shape of `answer.Answer`."""
+"""The result of Z3's bounded search with its counterexample as a run, in the shape of `answer.CheckOutcome`."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from typing import Any
 from rich.text import Text
 
 from ..trace import Trace
-from ..trace.text import show_run
-from .bounded import BoundedResult, trace_of
-from .bounded_search import verdict_lines
+from ..trace.text import format_run
+from .bounded import BoundedResult, record_schedule
+from .bounded_search import format_result
 
 
 @dataclass(frozen=True)
-class BoundedAnswer:
+class BoundedReport:
     """A printable result: `precede check --engine z3` prints it, and `check(engine="z3")` returns it."""
 
     result: BoundedResult
@@ -25,7 +25,7 @@ class BoundedAnswer:
     def trace(self) -> Trace | None:
         """The shortest counterexample, executed and recorded; None without one."""
         result, worst = self.result, self.result.shortest
-        return None if worst is None else trace_of(result.calls, result.bounds, worst, result.witnesses[worst])
+        return None if worst is None else record_schedule(result.calls, result.bounds, worst, result.witnesses[worst])
 
     @property
     def exit_code(self) -> int:
@@ -38,8 +38,8 @@ class BoundedAnswer:
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the verdict and the table of properties, then the shortest counterexample step by step."""
-        yield from verdict_lines(self.result)
+        yield from format_result(self.result)
         worst = self.result.shortest
         if worst is not None and self.trace is not None:
             yield f"\nthe shortest counterexample, to {worst}: {self.result.witnesses[worst].explanation}\n"
-            yield show_run(self.trace, differences=True)
+            yield format_run(self.trace, differences=True)

@@ -8,20 +8,20 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.proofs.catalog import ON_PAPER, by_id
-from precede.proofs.claims import Claim
+from precede.proofs.catalog import NOT_MECHANISED, by_id
+from precede.proofs.claims import Theorem
 from precede.proofs.proving import Proof, Prover
 
 from ..errors import HOLDS, INCOMPLETE, UsageError
 from ..formats import PROOFS
-from ..question import Question
-from ..report import aligned
+from ..question import Problem
+from ..report import format_table
 from ..trace import write_trace
-from .claim_text import walk
-from .refutations import committed, trace_of
+from .claim_text import describe_claim
+from .refutations import build_refutation_trace, find_stored_trace
 from .smtlib import claim_queries, write_queries
 
-ParseProblem = Callable[[Sequence[str]], Question]
+ParseProblem = Callable[[Sequence[str]], Problem]
 """Returns the problem for arguments of `precede check`, with which a refutation names its counterexample."""
 
 
@@ -56,7 +56,9 @@ class ClaimProofs:
             for claim in self._claims:
                 self._proofs.append(self._prover.prove(claim))
                 if self._proofs[-1].verdict == "refuted":
-                    file = committed(claim.id) if folder is None else _write_counterexample(claim, folder, parse)
+                    file = (
+                        find_stored_trace(claim.id) if folder is None else _write_counterexample(claim, folder, parse)
+                    )
                     if file is not None:
                         self._counterexamples[claim.id] = file
         except KeyboardInterrupt:
@@ -73,11 +75,13 @@ class ClaimProofs:
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the table of verdicts, the outline of each named proof, and the notes."""
-        rows = [[p.claim.id, p.claim.source, p.verdict, str(p.conditions), f"{p.seconds:.1f} s"] for p in self._proofs]
-        yield from aligned([["claim", "source", "verdict", "conditions", "time"], *rows], right=(3, 4))
+        rows = [
+            [p.theorem.id, p.theorem.source, p.verdict, str(p.conditions), f"{p.seconds:.1f} s"] for p in self._proofs
+        ]
+        yield from format_table([["claim", "source", "verdict", "conditions", "time"], *rows], right=(3, 4))
         yield ""
         for proof in self._proofs if self._in_detail else ():
-            yield "\n".join(walk(proof.claim, self._formulas)) + "\n"
+            yield "\n".join(describe_claim(proof.theorem, self._formulas)) + "\n"
         yield from self._notes()
         if self._interrupted:
             yield f"incomplete: interrupted; {len(self._proofs)} of {len(self._claims)} claims were decided"
@@ -86,7 +90,7 @@ class ClaimProofs:
         """Yield each refuted claim with its repair and counterexample, the open conditions, and the assumptions."""
         assumed: dict[str, list[str]] = {}
         for proof in self._proofs:
-            claim = proof.claim
+            claim = proof.theorem
             if proof.verdict == "refuted":
                 yield f"{claim.id} is false: {claim.statement}"
                 if claim.repaired:
@@ -95,7 +99,7 @@ class ClaimProofs:
                     yield f"  the run: precede trace show {self._counterexamples[claim.id]}"
             for name in proof.unproved[:3]:
                 yield f"{claim.id} is open: {name}"
-            for text in (*claim.assumptions, *(f"on paper: {ON_PAPER[name]}" for name in claim.on_paper)):
+            for text in (*claim.assumptions, *(f"on paper: {NOT_MECHANISED[name]}" for name in claim.on_paper)):
                 assumed.setdefault(text, []).append(claim.id)
         for text, ids in assumed.items():
             yield f"assumed for {', '.join(ids)}: {text}"
@@ -105,17 +109,17 @@ class ClaimProofs:
         files = {id: str(file) for id, file in self._counterexamples.items()}
         claims = [
             {
-                "id": proof.claim.id,
-                "source": proof.claim.source,
-                "statement": proof.claim.statement,
-                "formula": proof.claim.formula or None,
+                "id": proof.theorem.id,
+                "source": proof.theorem.source,
+                "statement": proof.theorem.statement,
+                "formula": proof.theorem.formula or None,
                 "verdict": proof.verdict,
-                "repaired": proof.claim.repaired or None,
-                "assumptions": list(proof.claim.assumptions),
-                "on_paper": list(proof.claim.on_paper),
+                "repaired": proof.theorem.repaired or None,
+                "assumptions": list(proof.theorem.assumptions),
+                "on_paper": list(proof.theorem.on_paper),
                 "conditions": proof.conditions,
                 "unproved": list(proof.unproved),
-                "witness": files.get(proof.claim.id),
+                "witness": files.get(proof.theorem.id),
                 "seconds": round(proof.seconds, 3),
             }
             for proof in self._proofs
@@ -123,10 +127,10 @@ class ClaimProofs:
         return PROOFS.document(seeds=self._seeds, claims=claims)
 
 
-def _write_counterexample(claim: Claim, folder: Path, parse: ParseProblem) -> Path | None:
+def _write_counterexample(claim: Theorem, folder: Path, parse: ParseProblem) -> Path | None:
     """Write the run that refutes a claim as a trace and return its path; None if the refutation names no run."""
     if claim.refutation is None or not claim.refutation.check:
         return None
     file = folder / f"{claim.id}.json"
-    write_trace(trace_of(claim, parse(claim.refutation.check)), file)
+    write_trace(build_refutation_trace(claim, parse(claim.refutation.check)), file)
     return file

@@ -23,20 +23,41 @@ from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..engine import Limits
 from ..errors import UsageError
-from ..exploration import examine
+from ..exploration import model_check
 from ..history import Past
 from ..progress import Progress
 from ..properties import UserProperty
-from ..question import BY_STATES, Question
+from ..question import STATE_SEARCH, Problem
 from ..stop_reason import Stopped, StopReason, is_interrupt
-from .minimal_result import INTERRUPT, KINDS, MISSING, REDUNDANT, Facts, Held, Minimal, Wrong, counted
-from .past_as_run import Names, cut_of, cut_of_copy, is_ordered, renamed, up_to_names
+from .minimal_result import (
+    INTERRUPT,
+    KINDS,
+    MISSING,
+    REDUNDANT,
+    Facts,
+    HolderFacts,
+    MinimalityResult,
+    WrongFact,
+    histogram_json,
+)
+from .past_as_run import Permutation, canonicalise, cut_of_copy, cut_of_state, is_causally_ordered, permute_fact
 
 if TYPE_CHECKING:
     from precede.proofs.minimal_cut import Cut
     from precede.proofs.minimal_facts import Optimum
 
-__all__ = ["KINDS", "MISSING", "REDUNDANT", "Held", "Minimal", "Recorder", "Wrong", "by_past", "counted", "minimal"]
+__all__ = [
+    "KINDS",
+    "MISSING",
+    "REDUNDANT",
+    "HolderFacts",
+    "MinimalityResult",
+    "Recorder",
+    "WrongFact",
+    "check_minimality",
+    "group_by_past",
+    "histogram_json",
+]
 
 
 class Recorder:
@@ -44,31 +65,31 @@ class Recorder:
 
     def __init__(self, calls: ModelCalls) -> None:
         self.calls = calls
-        self.found: dict[Held, None] = {}
+        self.found: dict[HolderFacts, None] = {}
         """The recorded states and copies, in the order in which they are reached."""
         self.disordered = 0
         state, packet = frozenset({"process", "state", "past"}), frozenset({"packet", "past"})
         self.properties = (
-            UserProperty("every state", "state", state, self._state),
-            UserProperty("every copy", "packet", packet, self._copy),
+            UserProperty("every state", "state", state, self._record_state),
+            UserProperty("every copy", "packet", packet, self._record_copy),
         )
 
-    def _state(self, process: int, state: State, past: Past) -> bool:
-        return self._keep(cut_of(self.calls.bounds.processes, process, past), self.calls.facts_of_state(state))
+    def _record_state(self, process: int, state: State, past: Past) -> bool:
+        return self._record(cut_of_state(self.calls.bounds.processes, process, past), self.calls.facts_of_state(state))
 
-    def _copy(self, packet: Packet, past: Past) -> bool:
+    def _record_copy(self, packet: Packet, past: Past) -> bool:
         cut = cut_of_copy(self.calls.bounds.processes, packet, past)
-        return self._keep(cut, self.calls.facts_of_packet(packet))
+        return self._record(cut, self.calls.facts_of_packet(packet))
 
-    def _keep(self, cut: Cut, facts: Facts | None) -> bool:
-        if not is_ordered(cut):
+    def _record(self, cut: Cut, facts: Facts | None) -> bool:
+        if not is_causally_ordered(cut):
             self.disordered += 1
         else:
-            self.found[Held(cut, facts or frozenset())] = None
+            self.found[HolderFacts(cut, facts or frozenset())] = None
         return True
 
 
-def minimal(
+def check_minimality(
     calls: ModelCalls,
     bounds: Bounds,
     *,
@@ -78,7 +99,7 @@ def minimal(
     time_limit: float | None = None,
     on_progress: Callable[[Progress], None] = lambda progress: None,
     on_text: Callable[[str], None] = lambda text: None,
-) -> Minimal:
+) -> MinimalityResult:
     """Check every state and copy of all runs within the bounds, or those of `sample` pasts selected by `seed`.
 
     Raises UsageError if the model does not declare its facts, is not direct, or has a semantic order.
@@ -87,28 +108,28 @@ def minimal(
     started = time.monotonic()
     deadline = None if time_limit is None else started + time_limit
     recorder = Recorder(calls)
-    explored = examine(
-        Question(calls, bounds, recorder.properties, search=BY_STATES, limits=Limits(None, time_limit, None)),
+    explored = model_check(
+        Problem(calls, bounds, recorder.properties, search=STATE_SEARCH, limits=Limits(None, time_limit, None)),
         on_progress,
     )
-    found = Minimal(calls, bounds, more, disordered=recorder.disordered)
+    result = MinimalityResult(calls, bounds, more, disordered=recorder.disordered)
     empty = next((p.note for p in explored.properties if p.empty), None)
-    found.stopped = empty if explored.complete else explored.stopped
-    found.held = Counter(held.kind for held in recorder.found)
-    groups = by_past(recorder.found)
-    found.pasts = len(groups)
-    if is_interrupt(found.stopped):
-        found.stopped = INTERRUPT
-        found.seconds = time.monotonic() - started
-        return found
+    result.stopped = empty if explored.complete else explored.stopped
+    result.held = Counter(held.kind for held in recorder.found)
+    groups = group_by_past(recorder.found)
+    result.pasts = len(groups)
+    if is_interrupt(result.stopped):
+        result.stopped = INTERRUPT
+        result.seconds = time.monotonic() - started
+        return result
     chosen = list(groups)
     if sample is not None and sample < len(groups):
-        places = random.Random(seed).sample(range(len(groups)), sample)
-        chosen = [chosen[place] for place in sorted(places)]
-        found.stopped = found.stopped or f"only {sample:,} of {len(groups):,} pasts were looked at"
-    _look_at_all(found, [groups[past] for past in chosen], deadline, on_text)
-    found.seconds = time.monotonic() - started
-    return found
+        indexes = random.Random(seed).sample(range(len(groups)), sample)
+        chosen = [chosen[index] for index in sorted(indexes)]
+        result.stopped = result.stopped or f"only {sample:,} of {len(groups):,} pasts were looked at"
+    _check_pasts(result, [groups[past] for past in chosen], deadline, on_text)
+    result.seconds = time.monotonic() - started
+    return result
 
 
 def require_facts(calls: ModelCalls) -> None:
@@ -121,80 +142,85 @@ def require_facts(calls: ModelCalls) -> None:
                          "causal order, are looked at")  # fmt: skip
 
 
-def by_past(found: Iterable[Held]) -> dict[Any, list[tuple[Held, Names]]]:
+def group_by_past(found: Iterable[HolderFacts]) -> dict[Any, list[tuple[HolderFacts, Permutation]]]:
     """Group the holders whose pasts are equal up to a permutation of the processes, each with its permutation. The
     smallest past comes first."""
-    groups: dict[Any, list[tuple[Held, Names]]] = {}
+    groups: dict[Any, list[tuple[HolderFacts, Permutation]]] = {}
     for held in found:
-        past, names = up_to_names(held.cut)
-        groups.setdefault(past, []).append((held, names))
+        past, permutation = canonicalise(held.cut)
+        groups.setdefault(past, []).append((held, permutation))
     return dict(sorted(groups.items(), key=lambda item: (len(item[0][0]), len(item[0][1]), item[0])))
 
 
-def _look_at_all(
-    found: Minimal, groups: Sequence[list[tuple[Held, Names]]], deadline: float | None, on_text: Callable[[str], None]
+def _check_pasts(
+    result: MinimalityResult,
+    groups: Sequence[list[tuple[HolderFacts, Permutation]]],
+    deadline: float | None,
+    on_text: Callable[[str], None],
 ) -> None:
     """Check the pasts one after the other, and record in the result why any stayed undecided."""
-    from precede.proofs.answering import TimeIsUp, Undecided, signals_between_questions
+    from precede.proofs.answering import DeadlineExceeded, Undecided, defer_signals
 
     undecided: list[str] = []
     try:
-        with signals_between_questions():
+        with defer_signals():
             for group in groups:
-                on_text(f"{found.pasts_decided:,} of {len(groups):,} pasts, {found.questions:,} questions")
+                on_text(f"{result.pasts_decided:,} of {len(groups):,} pasts, {result.questions:,} questions")
                 try:
-                    _look(found, group, deadline)
-                except TimeIsUp:
+                    _check_past(result, group, deadline)
+                except DeadlineExceeded:
                     raise
                 except Undecided as reason:
                     undecided.append(str(reason))
-    except TimeIsUp:
-        found.stopped = Stopped("the time limit", StopReason.TIME_LIMIT)
+    except DeadlineExceeded:
+        result.stopped = Stopped("the time limit", StopReason.TIME_LIMIT)
     except KeyboardInterrupt:
-        found.stopped = INTERRUPT
-    if undecided and found.stopped is None:
-        found.stopped = f"Z3 gave no answer for {len(undecided):,} of {len(groups):,} pasts: {undecided[0]}"
+        result.stopped = INTERRUPT
+    if undecided and result.stopped is None:
+        result.stopped = f"Z3 gave no answer for {len(undecided):,} of {len(groups):,} pasts: {undecided[0]}"
 
 
-def _look(found: Minimal, group: list[tuple[Held, Names]], deadline: float | None) -> None:
+def _check_past(result: MinimalityResult, group: list[tuple[HolderFacts, Permutation]], deadline: float | None) -> None:
     """Find the smallest set of facts for one past, and compare the model's sets with it. Raises Undecided."""
     from precede.proofs.answering import Undecided
-    from precede.proofs.minimal_facts import Holder
+    from precede.proofs.minimal_facts import FactMinimiser
 
-    first, names = group[0]
-    optimum: Optimum = Holder(first.cut, found.more, deadline).optimum()
-    found.questions += optimum.questions
-    found.pasts_decided += 1
+    first, permutation = group[0]
+    optimum: Optimum = FactMinimiser(first.cut, result.more, deadline).find_optimum()
+    result.questions += optimum.questions
+    result.pasts_decided += 1
     size = len(group)
-    found.decided[first.kind] += size
-    found.sizes[len(optimum.facts)] += size
-    found.needed[first.kind] += size * len(optimum.facts)
-    found.not_unique += size * (not optimum.is_unique)
+    result.decided[first.kind] += size
+    result.sizes[len(optimum.facts)] += size
+    result.needed[first.kind] += size * len(optimum.facts)
+    result.not_unique += size * (not optimum.is_unique)
     for dropped in optimum.dropped:
-        found.lengths[len(dropped.continuation)] += size
-        found.indistinguishable[first.kind] += size * dropped.indistinguishable
-    smallest = {renamed(fact, names) for fact in optimum.facts}
-    for held, names in group:
-        expected = frozenset(fact for fact in held.cut.possible if renamed(fact, names) in smallest)
-        found.not_required += expected != held.cut.required
+        result.lengths[len(dropped.continuation)] += size
+        result.indistinguishable[first.kind] += size * dropped.indistinguishable
+    smallest = {permute_fact(fact, permutation) for fact in optimum.facts}
+    for held, permutation in group:
+        expected = frozenset(fact for fact in held.cut.candidate_facts if permute_fact(fact, permutation) in smallest)
+        result.not_required += expected != held.cut.required
         for what, some in ((MISSING, expected - held.facts), (REDUNDANT, held.facts - expected)):
-            found.wrong_holders[what] += bool(some)
-            if some and what not in found.wrong:
+            result.wrong_holders[what] += bool(some)
+            if some and what not in result.wrong:
                 with suppress(Undecided):  # still counted; another example may be shown
-                    found.wrong[what] = _wrong(found, held, what, min(some), deadline)
+                    result.wrong[what] = _confirm_wrong_fact(result, held, what, min(some), deadline)
 
 
-def _wrong(found: Minimal, held: Held, what: str, fact: Fact, deadline: float | None) -> Wrong:
+def _confirm_wrong_fact(
+    result: MinimalityResult, held: HolderFacts, what: str, fact: Fact, deadline: float | None
+) -> WrongFact:
     """Confirm with Z3, on the model's own facts, that causal order fails without the missing fact, or still holds
     without the redundant one."""
-    from precede.proofs.minimal_facts import Holder
+    from precede.proofs.minimal_facts import FactMinimiser
 
-    holder, own = Holder(held.cut, found.more, deadline), held.facts & frozenset(held.cut.possible)
+    holder, own = FactMinimiser(held.cut, result.more, deadline), held.facts & frozenset(held.cut.candidate_facts)
     if what == REDUNDANT:
-        if holder.violating((own | held.cut.required) - {fact}) is not None:
+        if holder.find_violation((own | held.cut.required) - {fact}) is not None:
             raise AssertionError(f"{fact} is not redundant in {held}")
-        return Wrong(held, what, fact)
-    continuation = holder.violating((own | held.cut.required) - {fact}, shortest=True)
+        return WrongFact(held, what, fact)
+    continuation = holder.find_violation((own | held.cut.required) - {fact}, shortest=True)
     if continuation is None:
         raise AssertionError(f"{fact} is not missed in {held}")
-    return Wrong(held, what, fact, continuation)
+    return WrongFact(held, what, fact, continuation)

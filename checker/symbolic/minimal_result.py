@@ -14,11 +14,11 @@ from precede.models import Fact
 from ..bounds import Bounds
 from ..calls import ModelCalls
 from ..errors import HOLDS, INCOMPLETE, VIOLATED
-from ..event_text import name
+from ..event_text import format_message_id
 from ..formats import MINIMAL
-from ..report import aligned, assumptions
+from ..report import describe_bounds, format_table
 from ..stop_reason import Stopped, StopReason
-from .past_as_run import holder_text, moves_text
+from .past_as_run import describe_continuation, describe_holder
 
 if TYPE_CHECKING:
     from precede.proofs.minimal_cut import Cut, Move
@@ -31,7 +31,7 @@ INTERRUPT = Stopped("an interrupt", StopReason.INTERRUPT)
 
 
 @dataclass(frozen=True)
-class Held:
+class HolderFacts:
     """The facts that the model stores in one state or copy, with its causal past as a run of its own."""
 
     cut: Cut
@@ -44,11 +44,11 @@ class Held:
 
 
 @dataclass(frozen=True)
-class Wrong:
+class WrongFact:
     """A fact that is redundant or missing. For a missing fact, `continuation` is a run that violates causal order
     without it; for a redundant one it is empty."""
 
-    held: Held
+    held: HolderFacts
     what: str
     """Either "missing" or "redundant"."""
     fact: Fact
@@ -58,16 +58,14 @@ class Wrong:
     def explanation(self) -> str:
         """A description in one sentence."""
         message, d = self.fact
-        fact = f"that {name(message)} must still reach {d}"
+        fact = f"that {format_message_id(message)} must still reach {d}"
         if self.what == REDUNDANT:
-            return f"{holder_text(self.held.cut)} holds the fact {fact}; without it nothing goes wrong"
-        return (
-            f"{holder_text(self.held.cut)} lacks the fact {fact}; then {moves_text(self.held.cut, self.continuation)}"
-        )
+            return f"{describe_holder(self.held.cut)} holds the fact {fact}; without it nothing goes wrong"
+        return f"{describe_holder(self.held.cut)} lacks the fact {fact}; then {describe_continuation(self.held.cut, self.continuation)}"
 
 
 @dataclass
-class Minimal:
+class MinimalityResult:
     """The result of `precede minimal`. It counts distinct states or copies with their pasts, in Counters by kind."""
 
     calls: ModelCalls
@@ -92,7 +90,7 @@ class Minimal:
     not_unique: int = 0
     not_required: int = 0
     """The number of smallest sets that differ from the set that the Propagation Constraints require."""
-    wrong: dict[str, Wrong] = field(default_factory=dict)
+    wrong: dict[str, WrongFact] = field(default_factory=dict)
     """For "missing" and for "redundant", the example with the smallest past."""
     wrong_holders: Counter[str] = field(default_factory=Counter)
     questions: int = 0
@@ -122,12 +120,12 @@ class Minimal:
         counts = self.held, self.decided, self.needed, self.indistinguishable
         rows = [[kind, *(f"{count[kind]:,}" for count in counts)] for kind in KINDS]
         heading = ["", "distinct", "looked at", "facts needed", "of these by any algorithm"]
-        yield from aligned([heading, *rows], right=(1, 2, 3, 4))
+        yield from format_table([heading, *rows], right=(1, 2, 3, 4))
         yield ""
         yield from (f"  {line}" for line in self._describe_figures())
 
     def _describe_verdict(self) -> str:
-        runs = f"runs of {assumptions(self.bounds)}, continued with at most {self.more} more"
+        runs = f"runs of {describe_bounds(self.bounds)}, continued with at most {self.more} more"
         if self.verdict == "violated":
             ways = [what for what in (MISSING, REDUNDANT) if self.wrong_holders[what]]
             what = f"facts are {' and '.join(ways)}" if ways else "the smallest sets are not those that are required"
@@ -170,8 +168,8 @@ class Minimal:
             disordered=self.disordered,
             **{kind: {"count": self.held[kind], "decided": self.decided[kind], "facts": self.needed[kind],
                       "indistinguishable": self.indistinguishable[kind]} for kind in KINDS},
-            sizes=counted(self.sizes),
-            continuations=counted(self.lengths),
+            sizes=histogram_json(self.sizes),
+            continuations=histogram_json(self.lengths),
             not_unique=self.not_unique,
             not_required=self.not_required,
             **{what: {"count": self.wrong_holders[what],
@@ -182,6 +180,6 @@ class Minimal:
         )  # fmt: skip
 
 
-def counted(counts: Counter[int]) -> dict[str, int]:
+def histogram_json(counts: Counter[int]) -> dict[str, int]:
     """Convert a histogram to a JSON object with sorted keys."""
     return {str(number): counts[number] for number in sorted(counts)}

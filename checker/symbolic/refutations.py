@@ -13,24 +13,24 @@ from typing import TYPE_CHECKING
 from precede.models import Packet
 
 from ..properties import UserProperty, select_properties
-from ..question import BY_STATES
-from ..result import Event, InternalEvent, ReceiveEvent, Schedule, SendEvent, Witness
+from ..question import STATE_SEARCH
+from ..result import Counterexample, Event, InternalEvent, ReceiveEvent, Schedule, SendEvent
 from ..run import Run, StepTaken
-from ..run.local import Local
-from ..trace import Trace, record
-from ..trace.replay import reload, replay
+from ..run.local import LocalState
+from ..trace import Trace, record_trace
+from ..trace.replay import load_trace_model, replay
 
 if TYPE_CHECKING:
-    from precede.proofs.claims import Claim
+    from precede.proofs.claims import Theorem
     from precede.proofs.refuting_runs import Step
 
-    from ..question import Question
+    from ..question import Problem
 
-FROM_Z3 = "precede prove"
+Z3_TRACE_SOURCE = "precede prove"
 """The `source` of a trace that is built from Z3's model."""
 
 
-def committed(id: str) -> Path | None:
+def find_stored_trace(id: str) -> Path | None:
     """Return the trace file that ships with the proofs for this claim, or None."""
     import precede.proofs
 
@@ -38,51 +38,53 @@ def committed(id: str) -> Path | None:
     return file if file.is_file() else None
 
 
-def trace_of(claim: Claim, question: Question) -> Trace:
+def build_refutation_trace(claim: Theorem, problem: Problem) -> Trace:
     """Return the run that refutes a claim; `problem` is the one that the refutation's `check` describes. Raises
     AssertionError if the run does not violate the claim on the Python model."""
-    from precede.proofs.refuting_runs import refuting_run
+    from precede.proofs.refuting_runs import extract_run
 
     assert claim.refutation is not None
-    steps = refuting_run(claim.refutation)
-    trace = checked(question) if steps is None else taken(question, steps)
-    if not is_violated(trace):
+    steps = extract_run(claim.refutation)
+    trace = _search_counterexample(problem) if steps is None else _execute_z3_run(problem, steps)
+    if not replays_violation(trace):
         raise AssertionError(f"{claim.id}: the run does not violate {trace.violation} of the model")
     return trace
 
 
-def checked(question: Question) -> Trace:
+def _search_counterexample(problem: Problem) -> Trace:
     """Return the shortest counterexample that the model checker finds."""
-    from ..answer import answer
+    from ..answer import check_problem
 
-    trace = answer(replace(question, search=BY_STATES)).trace
+    trace = check_problem(replace(problem, search=STATE_SEARCH)).trace
     if trace is None:
-        raise AssertionError(f"{question.calls.loaded.name}: no counterexample")
+        raise AssertionError(f"{problem.calls.loaded.name}: no counterexample")
     return trace
 
 
-def taken(question: Question, steps: tuple[Step, ...]) -> Trace:
+def _execute_z3_run(problem: Problem, steps: tuple[Step, ...]) -> Trace:
     """Execute the run from Z3's model on the Python model, and record it."""
-    from ..run.explanations import explained
+    from ..run.explanations import explain_violation
 
-    run, schedule = Run(question.calls, question.bounds), events(question, steps)
+    run, schedule = Run(problem.calls, problem.bounds), to_schedule(problem, steps)
     for event in schedule:
         run.apply(event)
-    property = question.properties[0]
+    property = problem.properties[0]
     if isinstance(property, UserProperty):
-        witness = Witness(schedule, f"{property.name} does not hold at the end of the run that Z3 finds")
-        return record(
-            question.calls, question.bounds, schedule, property=property.name, witness=witness, source=FROM_Z3
+        witness = Counterexample(schedule, f"{property.name} does not hold at the end of the run that Z3 finds")
+        return record_trace(
+            problem.calls, problem.bounds, schedule, property=property.name, witness=witness, source=Z3_TRACE_SOURCE
         )
-    witness = explained(run, property, schedule)
-    return record(question.calls, question.bounds, schedule, property=property, witness=witness, source=FROM_Z3)
+    witness = explain_violation(run, property, schedule)
+    return record_trace(
+        problem.calls, problem.bounds, schedule, property=property, witness=witness, source=Z3_TRACE_SOURCE
+    )
 
 
-def events(question: Question, steps: tuple[Step, ...]) -> Schedule:
+def to_schedule(problem: Problem, steps: tuple[Step, ...]) -> Schedule:
     """Convert Z3's steps to events. Under semantic order, an alternative is the number of the event depended on."""
     numbers: dict[str, tuple[int, int]] = {}
     schedule: list[Event] = []
-    by_choice = question.calls.loaded.readings.get("GK-9") == "b"
+    by_choice = problem.calls.loaded.readings.get("GK-9") == "b"
     for step in steps:
         if step.kind == "send":
             number = 1 + sum(sender == step.process for sender, _ in numbers.values())
@@ -95,7 +97,7 @@ def events(question: Question, steps: tuple[Step, ...]) -> Schedule:
     return tuple(schedule)
 
 
-def is_violated(trace: Trace) -> bool:
+def replays_violation(trace: Trace) -> bool:
     """Return whether replaying the trace reproduces it and ends in its violation, of a built-in property or of a
     claim."""
     answer = replay(trace)
@@ -111,7 +113,7 @@ def claim_holds(trace: Trace) -> bool:
     from ..scenario import parse_scenario
 
     assert trace.violation is not None
-    calls = ModelCalls(reload(trace), trace.bounds)
+    calls = ModelCalls(load_trace_model(trace), trace.bounds)
     (claim,) = select_properties([trace.violation.property], calls.model, trace.model)
     assert isinstance(claim, UserProperty)
     scenario = None if trace.scenario is None else parse_scenario(trace.scenario[1], trace.scenario[0])
@@ -122,22 +124,24 @@ def claim_holds(trace: Trace) -> bool:
     return holds_at_end(claim, run, before, last)
 
 
-def holds_at_end(claim: UserProperty, run: Run, before: dict[int, Local], last: StepTaken | None) -> bool:
+def holds_at_end(claim: UserProperty, run: Run, before: dict[int, LocalState], last: StepTaken | None) -> bool:
     """Return whether a claim holds in the state that a run has reached. `before` has the processes before the last
     step, and `last` is that step, or None in the initial state."""
 
-    def judge(**values: object) -> bool:
+    def evaluate(**values: object) -> bool:
         return claim.judge(**{name: value for name, value in values.items() if name in claim.needs})
 
     model = run.calls.model
     if claim.kind == "state":
         locals_ = run.locals.items()
-        return all(judge(model=model, process=p, state=local.state, past=local.past) for p, local in locals_)
+        return all(evaluate(model=model, process=p, state=local.state, past=local.past) for p, local in locals_)
     if claim.kind == "packet":
         sent = [(t.packet, t.sent) for t in run.in_transit.values() if t.sent is not None]
-        return all(judge(model=model, packet=packet, past=s.past) for packet, s in sent if isinstance(packet, Packet))
+        return all(
+            evaluate(model=model, packet=packet, past=s.past) for packet, s in sent if isinstance(packet, Packet)
+        )
     if last is None:
         return True
     ((p, after),) = last.states
     event = last.taken.packet if last.taken else last.message
-    return judge(model=model, process=p, before=before[p].state, event=event, after=after, past=run.locals[p].past)
+    return evaluate(model=model, process=p, before=before[p].state, event=event, after=after, past=run.locals[p].past)

@@ -14,7 +14,7 @@ from precede.proofs.conditions import Condition
 from precede.proofs.proving import Prover
 
 from ..errors import EnvironmentProblem, UsageError
-from ..files import probe, write_text
+from ..files import require_writable, write_text
 from .lifting.solver import Script
 from .lifting.terms import Symbol, Term, not_
 
@@ -40,7 +40,7 @@ def prepare_folder(folder: str | Path) -> Path:
         raise UsageError(f"--smt2 {folder}: this is a file; name a folder") from None
     except OSError as error:
         raise EnvironmentProblem(f"--smt2 {folder}: cannot be created: {error.strerror}") from None
-    probe(Path(folder, "0001.smt2"), "--smt2")
+    require_writable(Path(folder, "0001.smt2"), "--smt2")
     return Path(folder)
 
 
@@ -116,11 +116,11 @@ class _AnnotatedScript(Script):
                 yield _comment(f"{name}: {data.name}")
 
 
-def render_terms(given: Sequence[Term], goal: Term, invariant: Sequence[Term]) -> str:
+def render_terms(hypotheses: Sequence[Term], goal: Term, invariant: Sequence[Term]) -> str:
     """Return the declarations and assertions of a condition about a model, as Z3 gets them."""
     script, body = _AnnotatedScript(), list[str]()
-    for title, terms in (("invariant", invariant), ("axioms and step", given), ("negated goal", [not_(goal)])):
-        body += [_comment(title), *(f"(assert {script.text(term)})" for term in terms)]
+    for title, terms in (("invariant", invariant), ("axioms and step", hypotheses), ("negated goal", [not_(goal)])):
+        body += [_comment(title), *(f"(assert {script.render(term)})" for term in terms)]
     return "\n".join([*script.legend(), *script.lines, *body])
 
 

@@ -6,29 +6,29 @@
 - Cross-checks: `comparison`, `symmetry`, `transitions`, `replay`, `trace_validation`, `trace_encoding`.
 """
 
-from .comparing import Row, StateSets, compare, compare_states, judging_alike
+from .comparing import ComparisonRow, StateSetComparison, align_vacuity, compare_results, compare_states
 from .configuration import require_specification
-from .declared import require_counterpart, require_symmetry
+from .declared import require_expressible, require_symmetry
 from .result import Simulation, TlcResult
-from .running import run_tlc, temporal_of
-from .schedule import schedule_of
+from .running import list_temporal_formulas, run_tlc
+from .schedule import trace_to_schedule
 from .symmetry import compare_orbits
-from .values import show
+from .values import format_value
 
 __all__ = [
-    "Row",
+    "ComparisonRow",
     "Simulation",
-    "StateSets",
+    "StateSetComparison",
     "TlcResult",
-    "compare",
+    "align_vacuity",
     "compare_orbits",
+    "compare_results",
     "compare_states",
-    "judging_alike",
-    "require_counterpart",
+    "format_value",
+    "list_temporal_formulas",
+    "require_expressible",
     "require_specification",
     "require_symmetry",
     "run_tlc",
-    "schedule_of",
-    "show",
-    "temporal_of",
+    "trace_to_schedule",
 ]

@@ -16,27 +16,27 @@ from pathlib import Path
 from types import FrameType
 
 from ..engine.limits import record_signal
-from ..portable import current_memory, kill_group
+from ..portable import current_memory, kill_process_group
 from ..progress import Progress
 from ..stop_reason import INTERRUPTED, time_is_up
 from .output import TlcOutput
 
 OnProgress = Callable[[Progress], None]
-TICK_SECONDS = 0.1
-SUCCESS = 0
-VIOLATIONS = (11, 12, 13)
+POLL_SECONDS = 0.1
+SUCCESS_CODE = 0
+VIOLATION_CODES = (11, 12, 13)
 """TLC's exit codes after a violation."""
 
 
 @dataclass(frozen=True)
-class End:
+class ExitStatus:
     """Java's exit code (negative: the signal that killed it) and its standard error."""
 
     code: int
     error_text: str
 
 
-class Child:
+class TlcProcess:
     """One Java process running TLC. `run` waits until it ends, the time limit is reached, or the user interrupts.
 
     Afterwards `output` is its parsed output, `exit_status` how it ended, `stopped` why precede killed it (or None), and
@@ -45,7 +45,7 @@ class Child:
 
     def __init__(self, time_limit: float | None, on_progress: OnProgress | None) -> None:
         self.output = TlcOutput()
-        self.end = End(0, "")
+        self.exit_status = ExitStatus(0, "")
         self.stopped: str | None = None
         self.seconds = 0.0
         self.time_limit = time_limit
@@ -54,10 +54,10 @@ class Child:
 
     def run(self, command: list[str], folder: Path) -> None:
         """Run `command` in `folder`, which also receives a file with its standard error."""
-        with _terminated_like_interrupted(), (folder / "stderr.txt").open("w+", errors="replace") as errors:
-            code = self._listen(command, folder, errors.fileno())
+        with _sigterm_as_interrupt(), (folder / "stderr.txt").open("w+", errors="replace") as errors:
+            code = self._spawn_and_wait(command, folder, errors.fileno())
             errors.seek(0)
-            self.end = End(code, errors.read())
+            self.exit_status = ExitStatus(code, errors.read())
         self.seconds = time.monotonic() - self.started
 
     @property
@@ -65,48 +65,48 @@ class Child:
         """Whether TLC ended normally, with a matching exit code: it explored the whole bound, took all random walks, or
         printed a violation with its states."""
         output = self.output
-        if self.stopped or output.unreadable or not (output.ended if output.simulates else output.totals):
+        if self.stopped or output.unreadable or not (output.ended if output.simulates else output.has_totals):
             return False
         if output.kind is not None:
-            return bool(output.trace) and self.end.code in VIOLATIONS
-        if self.end.code != SUCCESS or output.errors:
+            return bool(output.trace) and self.exit_status.code in VIOLATION_CODES
+        if self.exit_status.code != SUCCESS_CODE or output.errors:
             return False
         return output.simulates or (output.finished and output.distinct is not None and output.queue == 0)
 
-    def _listen(self, command: list[str], folder: Path, errors: int) -> int:
+    def _spawn_and_wait(self, command: list[str], folder: Path, errors: int) -> int:
         process = subprocess.Popen(
             command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors,
             encoding="utf-8", errors="replace", start_new_session=True,
         )  # fmt: skip
-        reader = threading.Thread(target=self._read, args=(process.stdout,), daemon=True)
+        reader = threading.Thread(target=self._read_output, args=(process.stdout,), daemon=True)
         try:
             reader.start()
             while (reader.is_alive() or process.poll() is None) and not self.stopped:
                 if reader.is_alive():
-                    reader.join(TICK_SECONDS)
+                    reader.join(POLL_SECONDS)
                 else:  # its output has ended, but the process has not
-                    time.sleep(TICK_SECONDS / 10)
-                self._report(process.pid)
+                    time.sleep(POLL_SECONDS / 10)
+                self._report_progress(process.pid)
                 if self.time_limit is not None and time.monotonic() - self.started > self.time_limit:
                     self.stopped = time_is_up(self.time_limit)
         except KeyboardInterrupt:
             self.stopped = INTERRUPTED
         finally:
-            kill_group(process)  # `java` may be a script that starts Java
+            kill_process_group(process)  # `java` may be a script that starts Java
             process.wait()
             reader.join()
             assert process.stdout is not None
             process.stdout.close()
         return process.returncode
 
-    def _read(self, lines: Iterable[str]) -> None:
+    def _read_output(self, lines: Iterable[str]) -> None:
         for line in lines:
             try:
                 self.output.feed(line)
             except Exception as error:  # keep reading, or TLC would block on the full pipe
                 self.output.unreadable = self.output.unreadable or f"{type(error).__name__}: {error}"
 
-    def _report(self, pid: int) -> None:
+    def _report_progress(self, pid: int) -> None:
         """Report progress. TLC updates its counts once a minute; time and memory are measured at every call."""
         output = self.output
         if self.on_progress is not None:
@@ -121,7 +121,7 @@ class Child:
 
 
 @contextmanager
-def _terminated_like_interrupted() -> Iterator[None]:
+def _sigterm_as_interrupt() -> Iterator[None]:
     """Treat SIGTERM like Ctrl-C in this context, so that Java does not outlive this process."""
 
     def interrupt(number: int, frame: FrameType | None) -> None:

@@ -11,8 +11,8 @@ from typing import Any
 from ..bounds import Bounds
 from ..claims import CLAIMS
 from ..errors import UsageError
-from ..properties import UserProperty, name_of
-from .declared import MODULES, SUPPLIED_TEXTS, declared_readings, declared_settings, definitions
+from ..properties import UserProperty, property_name
+from .declared import CUSTOM_SOURCES, SPEC_MODULES, collect_definitions, readings_to_constants, settings_to_constants
 
 INVARIANTS = {
     "CausalOrder": ("CausalOrder",),
@@ -23,7 +23,7 @@ INVARIANTS = {
 }
 """The TLA+ invariants that check each property. TypeOK is always checked too. The claim C-KS-L1 becomes C_KS_L1."""
 
-TEMPORAL = ("ImplementsCausalMulticast", "EveryMessageIsDelivered")
+TEMPORAL_FORMULAS = ("ImplementsCausalMulticast", "EveryMessageIsDelivered")
 """The temporal formulas that TLC can check: the refinement, and liveness under the fairness of Spec."""
 
 PROPERTY_OF = {invariant: name for name, invariants in INVARIANTS.items() for invariant in invariants} | {
@@ -33,57 +33,57 @@ PROPERTY_OF = {invariant: name for name, invariants in INVARIANTS.items() for in
     "EveryMessageIsDelivered": "Delivery",
 }
 
-SEMANTIC = {"CausalOrder": "SemanticOrder", "ImplementsCausalMulticast": "ImplementsSemanticMulticast"}
+SEMANTIC_VARIANTS = {"CausalOrder": "SemanticOrder", "ImplementsCausalMulticast": "ImplementsSemanticMulticast"}
 """The formulas to check instead if the specification defines them, because its message order is semantic."""
 
 
-def property_of(judged: str) -> str:
+def formula_to_property(formula: str) -> str:
     """Return the property that an invariant or formula checks: C-KS-L1 for C_KS_L1; TypeOK maps to itself."""
-    claim = judged.replace("_", "-")
-    return PROPERTY_OF.get(judged, claim if claim in CLAIMS else judged)
+    claim = formula.replace("_", "-")
+    return PROPERTY_OF.get(formula, claim if claim in CLAIMS else formula)
 
 
-def counterpart(name: str) -> tuple[str, ...]:
+def property_to_invariants(name: str) -> tuple[str, ...]:
     """Return the names of the invariants that check a property or a paper's claim."""
     return INVARIANTS.get(name, (name.replace("-", "_"),))
 
 
 def require_specification(model: str, properties: Sequence[str | UserProperty], scenario: object | None = None) -> None:
     """Raise UsageError if TLC cannot check the problem: a user's own model or property, or a scenario."""
-    if model not in MODULES:
+    if model not in SPEC_MODULES:
         raise UsageError(
-            f"{model} has no TLA+ specification in tla/, which has {', '.join(MODULES)}; use `precede check {model}`"
+            f"{model} has no TLA+ specification in tla/, which has {', '.join(SPEC_MODULES)}; use `precede check {model}`"
         )
     if scenario is not None:
         raise UsageError("--scenario: the TLA+ specifications follow no script; use `precede check` with it")
-    known = definitions(MODULES[model])
+    known = collect_definitions(SPEC_MODULES[model])
     for wanted in properties:
-        name = name_of(wanted)
-        if name != "Minimality" and not known.issuperset(counterpart(name)):
+        name = property_name(wanted)
+        if name != "Minimality" and not known.issuperset(property_to_invariants(name)):
             raise UsageError(f"--property {name}: it has no TLA+ counterpart; use `precede check`, or one of "
-                             f"{', '.join(stated(model))}")  # fmt: skip
+                             f"{', '.join(list_specified_properties(model))}")  # fmt: skip
 
 
-def stated(model: str) -> list[str]:
+def list_specified_properties(model: str) -> list[str]:
     """Return the properties and claims that the model's specification defines."""
-    known = definitions(MODULES[model])
+    known = collect_definitions(SPEC_MODULES[model])
     claims = sorted(name.replace("_", "-") for name in known if name.replace("_", "-") in CLAIMS)
     return [*(name for name, invariants in INVARIANTS.items() if known.issuperset(invariants)), *claims]
 
 
-def invariants_of(model: str, properties: Sequence[str | UserProperty]) -> tuple[str, ...]:
+def select_invariants(model: str, properties: Sequence[str | UserProperty]) -> tuple[str, ...]:
     """Return the invariants that check `properties`, TypeOK first. Skip those that the specification lacks."""
-    known = definitions(MODULES[model])
-    names = [name_of(name) for name in properties]
-    wanted = [invariant for name in names for invariant in counterpart(name) if invariant in known]
-    return ("TypeOK", *(_or_semantic(invariant, known) for invariant in wanted))
+    known = collect_definitions(SPEC_MODULES[model])
+    names = [property_name(name) for name in properties]
+    wanted = [invariant for name in names for invariant in property_to_invariants(name) if invariant in known]
+    return ("TypeOK", *(_prefer_semantic(invariant, known) for invariant in wanted))
 
 
-def _or_semantic(formula: str, known: frozenset[str]) -> str:
-    return SEMANTIC[formula] if SEMANTIC.get(formula) in known else formula
+def _prefer_semantic(formula: str, known: frozenset[str]) -> str:
+    return SEMANTIC_VARIANTS[formula] if SEMANTIC_VARIANTS.get(formula) in known else formula
 
 
-def configuration(
+def format_configuration(
     model: str,
     readings: Mapping[str, str],
     bounds: Bounds,
@@ -104,24 +104,24 @@ def configuration(
         "MaxSends": str(bounds.sends),
         "MaxSendsPerProcess": str(bounds.per_process),
         "Load": f'"{bounds.dests}"',
-        "Groups": _value(bounds.groups, names),
+        "Groups": _format_constant(bounds.groups, names),
         "Channel": f'"{bounds.channel}"',
         "Self": f'"{bounds.self_addressed}"',
-        **{name: _value(value, names) for name, value in declared_settings(model, settings).items()},
-        **{name: f'"{letter}"' for name, letter in declared_readings(model, readings).items()},
+        **{name: _format_constant(value, names) for name, value in settings_to_constants(model, settings).items()},
+        **{name: f'"{letter}"' for name, letter in readings_to_constants(model, readings).items()},
     }
     lines = ["SPECIFICATION Spec", "CONSTANTS", *(f"    {name} = {value}" for name, value in constants.items())]
     if invariants:
         lines += ["INVARIANTS", *(f"    {name}" for name in invariants)]
     if temporal:
-        known = definitions(MODULES[model])
-        lines += ["PROPERTIES", *(f"    {_or_semantic(name, known)}" for name in temporal)]
+        known = collect_definitions(SPEC_MODULES[model])
+        lines += ["PROPERTIES", *(f"    {_prefer_semantic(name, known)}" for name in temporal)]
     if symmetry:
         lines += ["SYMMETRY Symmetry"]
     return "\n".join([*lines, ""])
 
 
-def _value(value: Any, names: Sequence[str]) -> str:
+def _format_constant(value: Any, names: Sequence[str]) -> str:
     """Format a number, or a collection of process sets, in .cfg syntax."""
     if isinstance(value, int):
         return str(value)
@@ -134,6 +134,6 @@ def write_specification(folder: Path, model: str, cfg: str) -> None:
     for source in resources.files("precede.tla").iterdir():
         if source.name.endswith(".tla"):
             (folder / source.name).write_text(source.read_text(encoding="utf-8"), encoding="utf-8")
-    for name, text in SUPPLIED_TEXTS.items():
+    for name, text in CUSTOM_SOURCES.items():
         (folder / f"{name}.tla").write_text(text, encoding="utf-8")
-    (folder / f"{MODULES[model]}.cfg").write_text(cfg, encoding="utf-8")
+    (folder / f"{SPEC_MODULES[model]}.cfg").write_text(cfg, encoding="utf-8")

@@ -7,14 +7,14 @@ from collections.abc import Iterable, Sequence
 from itertools import takewhile
 from typing import NamedTuple
 
-from .declared import source_of
+from .declared import read_module
 
-REPORT = re.compile(
+COVERAGE_LINE = re.compile(
     r"<(?P<name>\w+) line (?P<line>\d+), col \d+ to line \d+, col \d+ of module (?P<module>\w+)"
     r"(?: \((?P<place>\d+ \d+ \d+ \d+)\))?>: (?P<distinct>\d+):(?P<taken>\d+)"
 )
 QUANTIFIER = re.compile(r"\\E [^:]*:(?![:>])")
-APPLIED = re.compile(r"(\w+)(\([^()]*(\([^()]*\)[^()]*)*\))?")
+APPLICATION = re.compile(r"(\w+)(\([^()]*(\([^()]*\)[^()]*)*\))?")
 
 
 class ActionCount(NamedTuple):
@@ -26,7 +26,7 @@ class ActionCount(NamedTuple):
     never: bool
 
 
-class Reported(NamedTuple):
+class CoverageEntry(NamedTuple):
     """One line of the report: an action or a disjunct of it, the states it reached first, and its step count."""
 
     action: str
@@ -34,20 +34,22 @@ class Reported(NamedTuple):
     taken: int
 
 
-def reported(text: str) -> Reported | None:
+def parse_coverage_entry(text: str) -> CoverageEntry | None:
     """Parse TLC's coverage message for one action or the initial predicate; None for any other message."""
-    found = REPORT.search(text)
+    found = COVERAGE_LINE.search(text)
     if found is None:
         return None
-    lines = source_of(found["module"]).splitlines()
+    lines = read_module(found["module"]).splitlines()
     if found["place"]:
-        body = _part(lines, *map(int, found["place"].split()))
+        body = _source_span(lines, *map(int, found["place"].split()))
     else:
-        body = _definition(lines[int(found["line"]) - 1 :])
-    return Reported(_applied(body) or found["name"], int(found["distinct"]), int(found["taken"]))
+        body = _definition_body(lines[int(found["line"]) - 1 :])
+    return CoverageEntry(_applied_operator(body) or found["name"], int(found["distinct"]), int(found["taken"]))
 
 
-def action_counts(reports: Iterable[Reported], *, counts_states: bool, counts_steps: bool) -> tuple[ActionCount, ...]:
+def sum_action_counts(
+    reports: Iterable[CoverageEntry], *, counts_states: bool, counts_steps: bool
+) -> tuple[ActionCount, ...]:
     """Add up the entries of each action, in TLC's order.
 
     A random simulation does not count states. When TLC checks fairness, it also evaluates an action to see whether it
@@ -64,7 +66,7 @@ def action_counts(reports: Iterable[Reported], *, counts_states: bool, counts_st
     )
 
 
-def _part(lines: Sequence[str], line: int, column: int, last_line: int, last_column: int) -> str:
+def _source_span(lines: Sequence[str], line: int, column: int, last_line: int, last_column: int) -> str:
     """Return the text between two source locations of a module, the last one included."""
     part = list(lines[line - 1 : last_line])
     if part:
@@ -73,16 +75,16 @@ def _part(lines: Sequence[str], line: int, column: int, last_line: int, last_col
     return " ".join(part)
 
 
-def _definition(lines: Sequence[str]) -> str:
+def _definition_body(lines: Sequence[str]) -> str:
     """Return the body of the definition that starts on the first of these lines, up to an empty line."""
     body = " ".join(takewhile(str.strip, lines))
     return body.partition("==")[2]
 
 
-def _applied(text: str) -> str | None:
+def _applied_operator(text: str) -> str | None:
     """Return the operator if the text is one application under existential quantifiers; else None."""
     text = " ".join(text.split()).removeprefix("\\/ ")
     while quantifier := QUANTIFIER.match(text):
         text = text[quantifier.end() :].strip()
-    applied = APPLIED.fullmatch(text)
+    applied = APPLICATION.fullmatch(text)
     return applied[1] if applied else None

@@ -18,20 +18,20 @@ from typing import Any
 from ..bounds import Bounds
 from ..errors import SpecificationError
 from ..loading import LoadedModel, load_model
-from .configuration import configuration, invariants_of
-from .declared import MODULES
+from .configuration import format_configuration, select_invariants
+from .declared import SPEC_MODULES
 
 SIZES = ("small", "large", "fails")
 """The categories of runs: one of a few seconds for each specification, larger ones, and those that must fail."""
 
-KEYS = {
+ALLOWED_KEYS = {
     "name", "model", "size", "readings", "set", "processes", "sends", "sends_per_process", "dests", "groups",
     "channel", "self", "properties", "temporal", "verdict", "violated", "length", "states", "transitions", "depth",
 }  # fmt: skip
 
 
 @dataclass(frozen=True)
-class ListedRun:
+class ManifestEntry:
     """One TLC run of the manifest. An expected value that the manifest omits is None."""
 
     name: str
@@ -52,7 +52,7 @@ class ListedRun:
     @property
     def module(self) -> str:
         """The name of the specification's module."""
-        return MODULES[self.model]
+        return SPEC_MODULES[self.model]
 
     @property
     def path(self) -> str:
@@ -68,8 +68,8 @@ class ListedRun:
     def configuration(self) -> str:
         """The text of the .cfg file."""
         loaded = self.loaded
-        invariants = invariants_of(self.model, self.properties)
-        text = configuration(
+        invariants = select_invariants(self.model, self.properties)
+        text = format_configuration(
             self.model, loaded.readings, self.bounds, invariants, settings=loaded.settings, temporal=self.temporal
         )
         lines = [f"Expected: {self.expectation}.", f"tlc2.TLC -deadlock -config {self.path} {self.module}.tla"]
@@ -87,17 +87,17 @@ class ListedRun:
 
 
 @cache
-def manifest() -> tuple[ListedRun, ...]:
+def read_manifest() -> tuple[ManifestEntry, ...]:
     """Return the entries in order. Raises SpecificationError if the file is malformed."""
     text = (resources.files("precede.tla") / "manifest.toml").read_text(encoding="utf-8")
-    return tuple(_listed(entry) for entry in tomllib.loads(text)["run"])
+    return tuple(_parse_entry(entry) for entry in tomllib.loads(text)["run"])
 
 
-def _listed(entry: Mapping[str, Any]) -> ListedRun:
+def _parse_entry(entry: Mapping[str, Any]) -> ManifestEntry:
     name = str(entry.get("name"))
-    if unknown := sorted(set(entry) - KEYS):
+    if unknown := sorted(set(entry) - ALLOWED_KEYS):
         raise SpecificationError(f"manifest.toml, run {name}: {', '.join(unknown)} is not known")
-    if entry.get("size") not in SIZES or entry.get("model") not in MODULES:
+    if entry.get("size") not in SIZES or entry.get("model") not in SPEC_MODULES:
         raise SpecificationError(f"manifest.toml, run {name}: size or model is missing or not known")
     model = entry["model"]
     readings = tuple(entry.get("readings", ()))
@@ -111,7 +111,7 @@ def _listed(entry: Mapping[str, Any]) -> ListedRun:
         channel=entry.get("channel", "unordered"),
         self_addressed=entry.get("self", "forbidden"),
     )
-    return ListedRun(
+    return ManifestEntry(
         name=name,
         size=entry["size"],
         model=model,
@@ -135,7 +135,7 @@ def main() -> None:
     (folder / "configurations").mkdir(exist_ok=True)
     for old in (*folder.glob("*.cfg"), *folder.glob("configurations/*.cfg")):
         old.unlink()
-    for run in manifest():
+    for run in read_manifest():
         (folder / run.path).write_text(run.configuration, encoding="utf-8")
 
 

@@ -23,84 +23,91 @@ from typing import TYPE_CHECKING
 
 from precede.models import Packet
 
-from ..engine.decoding import Transit, WholeState
+from ..engine.decoding import FullState, PacketInTransit
 from ..errors import SpecificationError
 from ..history import LocalEvent, Past, Sent
 from ..moved import moved_name
-from .declared import class_of
-from .images import SHAPES
-from .shape import Image as Image
-from .shape import Shape as Shape
-from .shape import message_value as message_value
-from .shape import value_of as value_of
+from .declared import get_model_class
+from .images import STATE_MAPPINGS
+from .shape import StateMapping as StateMapping
+from .shape import TlaState as TlaState
+from .shape import map_message as map_message
+from .shape import map_value as map_value
 from .values import Function, Value, record
 
-QUEUES = ("fifo", "fifo-delivery", "fifo-arrival")
+ORDERED_CHANNELS = ("fifo", "fifo-delivery", "fifo-arrival")
 """The channel types that keep packets in order, for models that are not direct."""
 
 
-def image_of(model: str, state: WholeState, channel: str = "unordered") -> Image:
+def map_state(model: str, state: FullState, channel: str = "unordered") -> TlaState:
     """Return the values of all variables of the specification of `model` in this global state."""
-    shape, count = shape_of(model), len(state.locals)
-    images = [shape.variables(local) for local, *_ in state.locals]
+    mapping, count = get_state_mapping(model), len(state.locals)
+    mapped = [mapping.variables(local) for local, *_ in state.locals]
     variables = {
-        **{name: tuple(image[name] for image in images) for name in images[0]},
-        "past": tuple(past_value(past) for _, past, *_ in state.locals),
+        **{name: tuple(local_variables[name] for local_variables in mapped) for name in mapped[0]},
+        "past": tuple(map_past(past) for _, past, *_ in state.locals),
     }
-    if class_of(model).semantic:
-        variables["events"] = tuple(tuple(map(_event_value, past.events)) for _, past, *_ in state.locals)
-    if class_of(model).direct:
-        return {**variables, "network": frozenset(_copy_value(model, transit, count) for transit in state.transit)}
-    held = tuple(frozenset(sent_value(sent) for sent in held) for _, _, held, _ in state.locals)
-    return {**variables, "held": held, "network": _channels(model, state.transit, count, channel in QUEUES)}
+    if get_model_class(model).semantic:
+        variables["events"] = tuple(tuple(map(_map_event, past.events)) for _, past, *_ in state.locals)
+    if get_model_class(model).direct:
+        return {
+            **variables,
+            "network": frozenset(_map_direct_packet(model, transit, count) for transit in state.transit),
+        }
+    held = tuple(frozenset(map_sent(sent) for sent in held) for _, _, held, _ in state.locals)
+    return {
+        **variables,
+        "held": held,
+        "network": _map_channels(model, state.transit, count, channel in ORDERED_CHANNELS),
+    }
 
 
-def shape_of(model: str) -> Shape:
+def get_state_mapping(model: str) -> StateMapping:
     """Return the state mapping of `model`, or the default one."""
 
-    return SHAPES.get(model, Shape())
+    return STATE_MAPPINGS.get(model, StateMapping())
 
 
 @lru_cache(maxsize=100_000)
-def past_value(past: Past) -> Function:
+def map_past(past: Past) -> Function:
     """Map a causal past to its TLA+ record."""
-    return record(sent=frozenset(sent_value(sent) for sent in past.sent), delivered=past.delivered)
+    return record(sent=frozenset(map_sent(sent) for sent in past.sent), delivered=past.delivered)
 
 
 @lru_cache(maxsize=100_000)
-def sent_value(sent: Sent) -> Function:
+def map_sent(sent: Sent) -> Function:
     """Map a sent message, with the past before its send, to its TLA+ record."""
-    return record(msg=message_value(sent.message), past=past_value(sent.past))
+    return record(msg=map_message(sent.message), past=map_past(sent.past))
 
 
-def _event_value(event: LocalEvent) -> Function:
-    what = {} if event.sent is None else {"msg": message_value(event.sent.message)}
+def _map_event(event: LocalEvent) -> Function:
+    what = {} if event.sent is None else {"msg": map_message(event.sent.message)}
     return record(kind=event.kind, **what, dependsOn=event.depends_on)
 
 
 @lru_cache(maxsize=100_000)
-def _copy_value(model: str, transit: Transit, processes: int) -> Function:
+def _map_direct_packet(model: str, transit: PacketInTransit, processes: int) -> Function:
     packet, sent = transit
     assert isinstance(packet, Packet) and sent is not None
-    parts = dict(to=packet.to, control=shape_of(model).control(packet.control, processes))
-    return record(**parts, msg=message_value(sent.message), past=past_value(sent.past))
+    parts = dict(to=packet.to, control=get_state_mapping(model).control(packet.control, processes))
+    return record(**parts, msg=map_message(sent.message), past=map_past(sent.past))
 
 
 @lru_cache(maxsize=100_000)
-def _packet_value(model: str, transit: Transit, processes: int) -> Function:
+def _map_packet(model: str, transit: PacketInTransit, processes: int) -> Function:
     packet, sent = transit
     ends = {"from": packet.sender, "to": packet.to}
     if sent is None:
-        return record(**ends, control=shape_of(model).signal(packet.control, processes))
-    control = shape_of(model).control(packet.control, processes)
-    return record(**ends, control=control, msg=message_value(sent.message), past=past_value(sent.past))
+        return record(**ends, control=get_state_mapping(model).signal(packet.control, processes))
+    control = get_state_mapping(model).control(packet.control, processes)
+    return record(**ends, control=control, msg=map_message(sent.message), past=map_past(sent.past))
 
 
-def _channels(model: str, transits: Sequence[Transit], processes: int, queues: bool) -> Value:
+def _map_channels(model: str, transits: Sequence[PacketInTransit], processes: int, queues: bool) -> Value:
     between: dict[tuple[int, int], list[Value]] = {}
     for transit in transits:
         between.setdefault((transit.packet.sender, transit.packet.to), []).append(
-            _packet_value(model, transit, processes)
+            _map_packet(model, transit, processes)
         )
     if not queues and any(len(set(packets)) < len(packets) for packets in between.values()):
         raise SpecificationError(

@@ -9,11 +9,11 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, field
 
-from .coverage import Reported, reported
-from .values import NotAValue, Value, parse_state
+from .coverage import CoverageEntry, parse_coverage_entry
+from .values import TlaParseError, Value, parse_state
 
-START = re.compile(r"@!@!@STARTMSG (\d+):(\d+) @!@!@")
-END = re.compile(r"@!@!@ENDMSG (\d+) @!@!@")
+MESSAGE_START = re.compile(r"@!@!@STARTMSG (\d+):(\d+) @!@!@")
+MESSAGE_END = re.compile(r"@!@!@ENDMSG (\d+) @!@!@")
 ERROR_SEVERITIES = (1, 2)
 
 OUT_OF_MEMORY = (1001, 1002)
@@ -25,7 +25,7 @@ LIVENESS_VIOLATED = 2116
 BEHAVIOUR_FOLLOWS = (2121, 2264)
 BACK_TO_STATE = 2122
 FINISHED = 2186
-SIMULATES = 2188
+SIMULATION_STARTS = 2188
 FINISHED_WITHOUT_ERROR = 2193
 DEPTH = 2194
 TOTALS = 2199
@@ -68,7 +68,7 @@ class TlcOutput:
     distinct: int | None = None
     queue: int | None = None
     depth: int | None = None
-    totals: bool = False
+    has_totals: bool = False
     finished: bool = False
     ended: bool = False
     simulates: bool = False
@@ -79,7 +79,7 @@ class TlcOutput:
     trace: list[dict[str, Value]] = field(default_factory=list)
     back_to: int | None = None
     stutters: bool = False
-    coverage: list[Reported] = field(default_factory=list)
+    coverage: list[CoverageEntry] = field(default_factory=list)
     unreadable: str | None = None
     free_text: list[str] = field(default_factory=list)
     _number: int | None = None
@@ -88,51 +88,51 @@ class TlcOutput:
 
     def feed(self, line: str) -> None:
         """Parse one line of output."""
-        if start := START.fullmatch(line.strip()):
+        if start := MESSAGE_START.fullmatch(line.strip()):
             self._number, self._severity, self._lines = int(start[1]), int(start[2]), []
-        elif END.fullmatch(line.strip()):
+        elif MESSAGE_END.fullmatch(line.strip()):
             number, self._number = self._number, None
             if number is not None:
-                self._take(number, self._severity, "\n".join(self._lines))
+                self._parse_message(number, self._severity, "\n".join(self._lines))
         elif self._number is None:
             if line.strip():
                 self.free_text.append(line.strip())
         else:
             self._lines.append(line.rstrip("\n"))
 
-    def _take(self, number: int, severity: int, text: str) -> None:
+    def _parse_message(self, number: int, severity: int, text: str) -> None:
         if number == VERSION:
             self.version = text.strip()
         elif number in (TOTALS, *PROGRESS):
-            self._take_counts(number, text)
+            self._parse_counts(number, text)
         elif number == DEPTH:
             self.depth = _last_number(text, self.depth)
-        elif number in (FINISHED, SIMULATES, FINISHED_WITHOUT_ERROR):
+        elif number in (FINISHED, SIMULATION_STARTS, FINISHED_WITHOUT_ERROR):
             self.ended |= number == FINISHED
-            self.simulates |= number == SIMULATES
+            self.simulates |= number == SIMULATION_STARTS
             self.finished |= number == FINISHED_WITHOUT_ERROR
         elif number in VIOLATIONS:
-            self._take_violation(number, text)
+            self._parse_violation(number, text)
         elif number in (STATE, STUTTERING, BACK_TO_STATE):
-            self._take_step(number, text)
+            self._parse_trace_step(number, text)
         elif number == COVERAGE_STARTS:
             self.coverage.clear()
         elif number in COVERAGE:
-            self.coverage.extend(report for report in (reported(text),) if report)
+            self.coverage.extend(report for report in (parse_coverage_entry(text),) if report)
         elif severity in ERROR_SEVERITIES and number not in BEHAVIOUR_FOLLOWS:
             self.out_of_memory |= number in OUT_OF_MEMORY or "OutOfMemoryError" in text
             self.errors.append(" ".join(text.split()))
 
-    def _take_counts(self, number: int, text: str) -> None:
+    def _parse_counts(self, number: int, text: str) -> None:
         counts = COUNTS.search(text)
         if counts is None:
             return
-        self.generated, self.distinct, self.queue = map(_count, counts.groups())
-        self.totals |= number == TOTALS
+        self.generated, self.distinct, self.queue = map(_parse_count, counts.groups())
+        self.has_totals |= number == TOTALS
         if not self.simulates and (level := LEVEL.search(text)):
             self.depth = int(level[1])
 
-    def _take_violation(self, number: int, text: str) -> None:
+    def _parse_violation(self, number: int, text: str) -> None:
         kind, pattern = VIOLATIONS[number]
         named = pattern.search(text)
         if named is None:
@@ -140,11 +140,11 @@ class TlcOutput:
             return
         self.kind, self.violated = kind, named[1]
         if number in (INVARIANT_VIOLATED_INITIALLY, FORMULA_VIOLATED_INITIALLY):
-            self._take_state(text.partition(":")[2])
+            self._append_state(text.partition(":")[2])
 
-    def _take_step(self, number: int, text: str) -> None:
+    def _parse_trace_step(self, number: int, text: str) -> None:
         if number == STATE:
-            self._take_state(STATE_HEAD.sub("", text, count=1))
+            self._append_state(STATE_HEAD.sub("", text, count=1))
         elif number == STUTTERING:
             self.stutters = True
         elif place := re.match(r"\s*(\d+): Back to state", text):
@@ -152,18 +152,18 @@ class TlcOutput:
         else:
             self.unreadable = self.unreadable or text
 
-    def _take_state(self, text: str) -> None:
+    def _append_state(self, text: str) -> None:
         try:
             self.trace.append(parse_state(text))
-        except NotAValue as error:
+        except TlaParseError as error:
             self.unreadable = self.unreadable or str(error)
 
 
-def _count(text: str) -> int | None:
+def _parse_count(text: str) -> int | None:
     """Parse a number with or without commas; return None for TLC's -1, which means unknown."""
     return None if text.startswith("-") else int(text.replace(",", ""))
 
 
-def _last_number(text: str, otherwise: int | None) -> int | None:
+def _last_number(text: str, default: int | None) -> int | None:
     numbers = re.findall(r"\d+", text)
-    return int(numbers[-1]) if numbers else otherwise
+    return int(numbers[-1]) if numbers else default

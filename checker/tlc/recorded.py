@@ -18,18 +18,18 @@ from precede.models import Message
 
 from ..history import Past, Sent
 from ..run import Run
-from .declared import MODULES, definitions
-from .mapping import Image, image_of, sent_value
-from .schedule import whole_state
-from .values import Function, Value, show
+from .declared import SPEC_MODULES, collect_definitions
+from .mapping import TlaState, map_sent, map_state
+from .schedule import get_full_state
+from .values import Function, Value, format_value
 
-LONGEST_INLINE = 60
+MAX_INLINE_LENGTH = 60
 """A value with more characters than this gets a definition of its own."""
-REMEMBERED = 24
+RECENT_SETS = 24
 """The number of recent sets that are tried as the base of a difference."""
 SMALL_SET = 4
 
-FLAT = """{0}LeftOut == [sent |-> {{[msg |-> [sender |-> "left out", number |-> "left out", dests |-> "left out"],
+FLAT_OPERATORS = """{0}LeftOut == [sent |-> {{[msg |-> [sender |-> "left out", number |-> "left out", dests |-> "left out"],
                            past |-> EmptyPast]}},
                 delivered |-> {{}}]
 {0}Named(s) == [msg |-> s.msg, past |-> {0}LeftOut]
@@ -53,16 +53,18 @@ FLAT = """{0}LeftOut == [sent |-> {{[msg |-> [sender |-> "left out", number |-> 
         <<Id(s.msg), d>> \\in past[d].delivered => AddressedTo({0}PastOf(s), d) \\subseteq DeliveredAt(past[d], d)"""
 """TLA+ operators on flat pasts; {0} is the prefix of their names. Any other property that reads the nested past of a
 message makes TLC report an error, so it never holds merely because that past is missing."""
-OPERATORS = (
+REPLACED_OPERATORS = (
     "AfterSend", "AfterDelivery", "AfterDeliveries", "SentBefore", "IsPast", "Required", "CausalOrder",
 )  # fmt: skip
-_LEFT_OUT: Any = Past(frozenset({Sent(Message(*cast(Any, ("left out",) * 3)), Past())}))
+_PLACEHOLDER_PAST: Any = Past(frozenset({Sent(Message(*cast(Any, ("left out",) * 3)), Past())}))
 
 
-def substitutions(model: str, prefix: str) -> str:
+def format_substitutions(model: str, prefix: str) -> str:
     """Return the .cfg lines that replace the operators of the model's specification by `FLAT_OPERATORS`."""
-    known = definitions(MODULES[model])
-    return "\n".join(["CONSTANTS", *(f"    {name} <- {prefix}{name}" for name in OPERATORS if name in known), ""])
+    known = collect_definitions(SPEC_MODULES[model])
+    return "\n".join(
+        ["CONSTANTS", *(f"    {name} <- {prefix}{name}" for name in REPLACED_OPERATORS if name in known), ""]
+    )
 
 
 class FlatRun:
@@ -72,36 +74,39 @@ class FlatRun:
         self._run = run
         self._flat: dict[int, tuple[Past, Past]] = {}  # by identity: comparing two pasts can take exponential time
 
-    def image(self) -> Image:
+    def map_current_state(self) -> TlaState:
         """Return the run's current state as values of the specification's variables."""
-        run, state = self._run, whole_state(self._run)
+        run, state = self._run, get_full_state(self._run)
         locals_ = tuple(
-            (own, self._of_past(past), frozenset(map(self._of_sent, held)), earlier)
+            (own, self._flatten_past(past), frozenset(map(self._flatten_sent, held)), earlier)
             for own, past, held, earlier in state.locals
         )
-        transit = tuple(t._replace(sent=None if t.sent is None else self._of_sent(t.sent)) for t in state.transit)
-        return image_of(run.calls.loaded.name, state._replace(locals=locals_, transit=transit), run.bounds.channel)
+        transit = tuple(t._replace(sent=None if t.sent is None else self._flatten_sent(t.sent)) for t in state.transit)
+        return map_state(run.calls.loaded.name, state._replace(locals=locals_, transit=transit), run.bounds.channel)
 
-    def sends(self) -> Value:
+    def map_sends(self) -> Value:
         """Return the messages sent so far, each with the past before its send."""
         own = (sent for p, local in self._run.locals.items() for sent in local.past.sent if sent.message.sender == p)
-        return frozenset(sent_value(self._of_sent(sent)) for sent in own)
+        return frozenset(map_sent(self._flatten_sent(sent)) for sent in own)
 
-    def _of_sent(self, sent: Sent) -> Sent:
-        return sent._replace(past=self._of_past(sent.past))
+    def _flatten_sent(self, sent: Sent) -> Sent:
+        return sent._replace(past=self._flatten_past(sent.past))
 
-    def _of_past(self, past: Past) -> Past:
+    def _flatten_past(self, past: Past) -> Past:
         if id(past) not in self._flat:
-            self._flat[id(past)] = past, past._replace(sent=frozenset(_named(sent.message) for sent in past.sent))
+            self._flat[id(past)] = (
+                past,
+                past._replace(sent=frozenset(_without_past(sent.message) for sent in past.sent)),
+            )
         return self._flat[id(past)][1]
 
 
 @lru_cache(maxsize=100_000)
-def _named(message: Message) -> Sent:
-    return Sent(message, _LEFT_OUT)
+def _without_past(message: Message) -> Sent:
+    return Sent(message, _PLACEHOLDER_PAST)
 
 
-class Written:
+class ValueWriter:
     """Formats values as TLA+ text. Large parts become names, whose definitions accumulate in `lines`."""
 
     def __init__(self, prefix: str) -> None:
@@ -110,58 +115,58 @@ class Written:
         self._prefix = prefix
         self._names: dict[bytes, str] = {}
         self._keys: dict[int, tuple[Value, bytes]] = {}  # holds the value, so that its id is not reused
-        self._sets: deque[tuple[str, frozenset[str]]] = deque(maxlen=REMEMBERED)
+        self._sets: deque[tuple[str, frozenset[str]]] = deque(maxlen=RECENT_SETS)
 
-    def text(self, value: Value) -> str:
+    def format(self, value: Value) -> str:
         """Return the text of a short value, or the name of a definition for a long one."""
         if not isinstance(value, tuple | frozenset | Function):
-            return show(value)
-        key = self._key(value)
+            return format_value(value)
+        key = self._content_hash(value)
         if key not in self._names:
-            text = self._of_set(value) if isinstance(value, frozenset) else self._of_parts(value)
-            if len(text) > LONGEST_INLINE:
+            text = self._format_set(value) if isinstance(value, frozenset) else self._format_function(value)
+            if len(text) > MAX_INLINE_LENGTH:
                 self.lines.append(f"{self._prefix}{len(self.lines) + 1} == {text}")
                 text = f"{self._prefix}{len(self.lines)}"
                 if isinstance(value, frozenset):
-                    self._sets.append((text, frozenset(map(self.text, value))))
+                    self._sets.append((text, frozenset(map(self.format, value))))
             self._names[key] = text
         return self._names[key]
 
-    def _of_parts(self, value: Value) -> str:
+    def _format_function(self, value: Value) -> str:
         if isinstance(value, tuple):
-            return f"<<{', '.join(map(self.text, value))}>>"
-        pairs = sorted(value.pairs, key=lambda pair: self._order(pair[0]))
+            return f"<<{', '.join(map(self.format, value))}>>"
+        pairs = sorted(value.pairs, key=lambda pair: self._sort_key(pair[0]))
         if pairs and all(isinstance(argument, str) for argument, _ in pairs):
-            return f"[{', '.join(f'{argument} |-> {self.text(part)}' for argument, part in pairs)}]"
-        return f"({' @@ '.join(f'{self.text(argument)} :> {self.text(part)}' for argument, part in pairs)})"
+            return f"[{', '.join(f'{argument} |-> {self.format(part)}' for argument, part in pairs)}]"
+        return f"({' @@ '.join(f'{self.format(argument)} :> {self.format(part)}' for argument, part in pairs)})"
 
-    def _of_set(self, value: frozenset[Value]) -> str:
-        parts = [self.text(part) for part in sorted(value, key=self._order)]
+    def _format_set(self, value: frozenset[Value]) -> str:
+        parts = [self.format(part) for part in sorted(value, key=self._sort_key)]
         whole = f"{{{', '.join(parts)}}}"
-        if len(parts) <= SMALL_SET or len(whole) <= LONGEST_INLINE:
+        if len(parts) <= SMALL_SET or len(whole) <= MAX_INLINE_LENGTH:
             return whole
-        return min([whole, *self._changes(parts)], key=len)
+        return min([whole, *self._format_differences(parts)], key=len)
 
-    def _changes(self, parts: list[str]) -> Iterator[str]:
+    def _format_differences(self, parts: list[str]) -> Iterator[str]:
         """Yield the set with these elements as a difference from each recently written set."""
         members = frozenset(parts)
         for name, before in self._sets:
-            gone, come = sorted(before - members), [part for part in parts if part not in before]
-            less = f"({name} \\ {{{', '.join(gone)}}})" if gone else name
-            yield f"{less} \\cup {{{', '.join(come)}}}" if come else less
+            removed, added = sorted(before - members), [part for part in parts if part not in before]
+            less = f"({name} \\ {{{', '.join(removed)}}})" if removed else name
+            yield f"{less} \\cup {{{', '.join(added)}}}" if added else less
 
-    def _order(self, value: Value) -> tuple[int, object]:
+    def _sort_key(self, value: Value) -> tuple[int, object]:
         """Return a key for a fixed order: numbers, then strings, then compound values."""
         if isinstance(value, int):
             return 0, value
-        return (1, value) if isinstance(value, str) else (2, self._key(value))
+        return (1, value) if isinstance(value, str) else (2, self._content_hash(value))
 
-    def _key(self, value: Value) -> bytes:
+    def _content_hash(self, value: Value) -> bytes:
         """Return a hash that identifies a value, and tells 1 from TRUE; it is built from those of the parts."""
         if not isinstance(value, tuple | frozenset | Function):
-            return _digest(type(value).__name__, [show(value).encode()])
+            return _digest(type(value).__name__, [format_value(value).encode()])
         if id(value) not in self._keys:
-            parts: Iterable[bytes] = map(self._key, value.pairs if isinstance(value, Function) else value)
+            parts: Iterable[bytes] = map(self._content_hash, value.pairs if isinstance(value, Function) else value)
             key = _digest(type(value).__name__, parts if isinstance(value, tuple) else sorted(parts))
             self._keys[id(value)] = value, key
         return self._keys[id(value)][1]

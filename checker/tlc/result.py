@@ -7,11 +7,11 @@ from typing import Any, NamedTuple
 
 from ..bounds import Bounds
 from ..errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
-from .configuration import property_of
+from .configuration import formula_to_property
 from .coverage import ActionCount
 from .values import Value
 
-LIVENESS = "EveryMessageIsDelivered"
+LIVENESS_FORMULA = "EveryMessageIsDelivered"
 
 
 class Simulation(NamedTuple):
@@ -65,7 +65,7 @@ class TlcResult:
     @property
     def violated_property(self) -> str | None:
         """The property that the violated invariant or formula checks; TypeOK maps to itself."""
-        return None if self.violated is None else property_of(self.violated)
+        return None if self.violated is None else formula_to_property(self.violated)
 
     @property
     def trace_length(self) -> int | None:
@@ -76,7 +76,7 @@ class TlcResult:
     def is_shortest(self) -> bool:
         """Whether TLC guarantees a shortest counterexample. It does not with several workers, with random walks, or for
         liveness, which it checks on all states found so far rather than level by level."""
-        return self.workers == 1 and self.simulation is None and self.violated != LIVENESS
+        return self.workers == 1 and self.simulation is None and self.violated != LIVENESS_FORMULA
 
     @property
     def exit_code(self) -> int:

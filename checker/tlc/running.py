@@ -12,25 +12,25 @@ from typing import Any
 from ..bounds import Bounds
 from ..errors import EnvironmentProblem
 from ..properties import UserProperty
-from .child import Child, OnProgress
+from .child import OnProgress, TlcProcess
 from .configuration import (
-    SEMANTIC,
-    TEMPORAL,
-    configuration,
-    invariants_of,
+    SEMANTIC_VARIANTS,
+    TEMPORAL_FORMULAS,
+    format_configuration,
     require_specification,
+    select_invariants,
     write_specification,
 )
-from .coverage import ActionCount, action_counts
-from .declared import MODULES, class_of, definitions, require_counterpart, require_symmetry
-from .endings import why_incomplete
+from .coverage import ActionCount, sum_action_counts
+from .declared import SPEC_MODULES, collect_definitions, get_model_class, require_expressible, require_symmetry
+from .endings import diagnose_incomplete
 from .output import TlcOutput
-from .result import LIVENESS, Simulation, TlcResult
+from .result import LIVENESS_FORMULA, Simulation, TlcResult
 from .tools import find_jar, find_java, supports_parallel_liveness
 
 MEGABYTE = 2**20
-GRAPH = ("-dump", "dot,actionlabels", "graph.dot")
-COVERAGE = ("-coverage", "1")
+GRAPH_OPTIONS = ("-dump", "dot,actionlabels", "graph.dot")
+COVERAGE_OPTIONS = ("-coverage", "1")
 """The options for a coverage report each minute, and one at the end."""
 
 
@@ -68,24 +68,26 @@ def run_tlc(
     specification or failed to evaluate it).
     """
     require_specification(model, properties)
-    require_counterpart(model, readings, bounds, settings)
+    require_expressible(model, readings, bounds, settings)
     if symmetry:
         require_symmetry(model, readings, bounds, settings, temporal)
     java, jar = find_java(), find_jar()
     if temporal and not supports_parallel_liveness(jar):
         workers = 1
-    invariants = invariants_of(model, properties) if judge else ()
+    invariants = select_invariants(model, properties) if judge else ()
     try:
         with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:
             folder = Path(name)
-            cfg = configuration(
+            cfg = format_configuration(
                 model, readings, bounds, invariants, settings=settings, temporal=temporal, symmetry=symmetry
             )
             write_specification(folder, model, cfg)
-            options = [*(GRAPH if graph else ()), *(COVERAGE if coverage else ())]
-            options += [] if simulate is None else simulating(simulate)
-            command = tlc_command(java, jar, folder, MODULES[model], workers, memory, dump is not None, options)
-            child = Child(time_limit, on_progress)
+            options = [*(GRAPH_OPTIONS if graph else ()), *(COVERAGE_OPTIONS if coverage else ())]
+            options += [] if simulate is None else simulation_options(simulate)
+            command = build_tlc_command(
+                java, jar, folder, SPEC_MODULES[model], workers, memory, dump is not None, options
+            )
+            child = TlcProcess(time_limit, on_progress)
             child.run(command, folder)
             if dump is not None and child.finished:
                 shutil.move(folder / "states.dump", dump)
@@ -94,12 +96,12 @@ def run_tlc(
     except OSError as error:
         raise EnvironmentProblem(f"TLC could not be run: {error}") from None
     output = child.output
-    stopped = None if child.finished else why_incomplete(child)
-    violated = violated_name(output, temporal)
+    stopped = None if child.finished else diagnose_incomplete(child)
+    violated = identify_violated_formula(output, temporal)
     if simulate is not None and violated is None and stopped is None:
         stopped = f"all {simulate.walks:,} random walks are taken: evidence, not proof"
-    judges_nothing = stopped is None and violated is None and (output.generated or 0) <= 1
-    if judges_nothing:
+    is_vacuous = stopped is None and violated is None and (output.generated or 0) <= 1
+    if is_vacuous:
         stopped = "nothing was judged: the specification allows no step"
     return TlcResult(
         model=model,
@@ -121,20 +123,24 @@ def run_tlc(
         temporal=tuple(temporal),
         symmetry=symmetry,
         simulation=simulate,
-        coverage=counted(output, simulate, temporal) if coverage else None,
-        judges_nothing=judges_nothing,
+        coverage=_count_actions(output, simulate, temporal) if coverage else None,
+        judges_nothing=is_vacuous,
     )
 
 
-def temporal_of(model: str) -> tuple[str, ...]:
+def list_temporal_formulas(model: str) -> tuple[str, ...]:
     """Return the temporal formulas that the model's specification defines: liveness, and the refinement of causal
     multicast (or of semantic multicast, if the model's order is semantic)."""
-    known = definitions(MODULES[model])
-    asked = (SEMANTIC.get(name, name) for name in TEMPORAL) if class_of(model).semantic else TEMPORAL
+    known = collect_definitions(SPEC_MODULES[model])
+    asked = (
+        (SEMANTIC_VARIANTS.get(name, name) for name in TEMPORAL_FORMULAS)
+        if get_model_class(model).semantic
+        else TEMPORAL_FORMULAS
+    )
     return tuple(name for name in asked if name in known)
 
 
-def violated_name(output: TlcOutput, temporal: Sequence[str]) -> str | None:
+def identify_violated_formula(output: TlcOutput, temporal: Sequence[str]) -> str | None:
     """Return the name of the violated invariant or formula of `temporal`, or None.
 
     TLC 2.15 names no liveness formula, and gives only the source location of an action property. The kind of violation
@@ -143,23 +149,25 @@ def violated_name(output: TlcOutput, temporal: Sequence[str]) -> str | None:
     if output.kind in (None, "invariant"):
         return output.violated
     named = [name for name in temporal if name in (output.violated or "").replace(",", " ").split()]
-    others = [name for name in temporal if (name == LIVENESS) == (output.kind == "liveness")]
+    others = [name for name in temporal if (name == LIVENESS_FORMULA) == (output.kind == "liveness")]
     return next(iter([*named, *others, *temporal]), output.violated or output.kind)
 
 
-def counted(output: TlcOutput, simulate: Simulation | None, temporal: Sequence[str]) -> tuple[ActionCount, ...]:
+def _count_actions(output: TlcOutput, simulate: Simulation | None, temporal: Sequence[str]) -> tuple[ActionCount, ...]:
     """Return the action counts of TLC's last coverage report."""
-    return action_counts(output.coverage, counts_states=simulate is None, counts_steps=LIVENESS not in temporal)
+    return sum_action_counts(
+        output.coverage, counts_states=simulate is None, counts_steps=LIVENESS_FORMULA not in temporal
+    )
 
 
-def simulating(simulate: Simulation) -> list[str]:
+def simulation_options(simulate: Simulation) -> list[str]:
     """Return TLC's command-line options for random walks."""
     return [
         "-simulate", f"num={simulate.walks}", "-depth", str(simulate.depth), "-seed", str(simulate.seed),
     ]  # fmt: skip
 
 
-def tlc_command(
+def build_tlc_command(
     java: str,
     jar: Path,
     folder: Path,

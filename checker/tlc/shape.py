@@ -11,45 +11,45 @@ from precede.models import Message
 
 from .values import Function, Value, record
 
-Image = dict[str, Value]
+TlaState = dict[str, Value]
 """A TLA+ state: the value of each variable, by name."""
 
 
-def named_parts(value: Any) -> dict[str, Any]:
+def get_fields(value: Any) -> dict[str, Any]:
     """Return the fields of a named tuple or a dataclass by name; an empty dict for any other value."""
     names = [one.name for one in fields(value)] if is_dataclass(value) else getattr(value, "_fields", ())
     return {name: getattr(value, name) for name in names}
 
 
-def value_of(value: Any) -> Value:
+def map_value(value: Any) -> Value:
     """Convert a Python value to a TLA+ value: named tuples become records, and None becomes "none"."""
     if value is None:
         return "none"
     if isinstance(value, Enum) and not isinstance(value, int | str):
         return value.name
     if isinstance(value, frozenset):
-        return frozenset(map(value_of, value))
+        return frozenset(map(map_value, value))
     if isinstance(value, tuple):
         if hasattr(value, "_fields"):
-            return record(**{name: value_of(part) for name, part in zip(value._fields, value, strict=True)})
-        return tuple(map(value_of, value))
+            return record(**{name: map_value(part) for name, part in zip(value._fields, value, strict=True)})
+        return tuple(map(map_value, value))
     if not isinstance(value, int) and is_dataclass(value):
-        return record(**{name: value_of(part) for name, part in named_parts(value).items()})
+        return record(**{name: map_value(part) for name, part in get_fields(value).items()})
     return value
 
 
-def fields_of(state: Any) -> Image:
+def map_fields(state: Any) -> TlaState:
     """Convert the fields of a model state, except the first, which is the process's own id."""
-    return {name: value_of(part) for name, part in zip(state._fields[1:], state[1:], strict=True)}
+    return {name: map_value(part) for name, part in zip(state._fields[1:], state[1:], strict=True)}
 
 
-def as_it_is(control: Any, processes: int) -> Value:
+def map_control(control: Any, processes: int) -> Value:
     """Convert control information with the default rules of `map_value`."""
-    return value_of(control)
+    return map_value(control)
 
 
 @dataclass(frozen=True)
-class Shape:
+class StateMapping:
     """The correspondence between a Python model and its TLA+ specification.
 
     `variables` maps a model state to the variables of one process. `control` and `signal` map the control information
@@ -57,12 +57,12 @@ class Shape:
     it does not call Send, Receive, ReceiveSignal, Internal and Joint.
     """
 
-    variables: Callable[[Any], Image] = fields_of
-    control: Callable[[Any, int], Value] = as_it_is
-    signal: Callable[[Any, int], Value] = as_it_is
+    variables: Callable[[Any], TlaState] = map_fields
+    control: Callable[[Any, int], Value] = map_control
+    signal: Callable[[Any, int], Value] = map_control
     actions: dict[str, str] = field(default_factory=dict)
 
 
-def message_value(message: Message) -> Function:
+def map_message(message: Message) -> Function:
     """Convert a message to its TLA+ record."""
     return record(sender=message.sender, number=message.number, dests=message.dests)

@@ -12,16 +12,16 @@ from ..errors import SpecificationError
 from ..files import read_bytes
 from ..loading import LoadedModel
 from . import declared, mapping
-from .declared import GENERATED as GENERATED
-from .images import SHAPES
-from .shape import Image, Shape, named_parts, value_of
+from .declared import GENERATED_MARKER as GENERATED_MARKER
+from .images import STATE_MAPPINGS
+from .shape import StateMapping, TlaState, get_fields, map_value
 
-LARGEST = 2**22
+MAX_MODULE_BYTES = 2**22
 """Bytes of one module, at most."""
-HEADER = re.compile(r"^-{4,}\s*MODULE\s+(\w+)\s*-{4,}", re.MULTILINE | re.ASCII)
-IMPORTED = re.compile(r"\b(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)", re.ASCII)
-VARIABLES = re.compile(r"\bVARIABLES?\s+(\w+(?:\s*,\s*\w+)*)")
-RESERVED = re.compile(
+MODULE_HEADER = re.compile(r"^-{4,}\s*MODULE\s+(\w+)\s*-{4,}", re.MULTILINE | re.ASCII)
+IMPORT_CLAUSE = re.compile(r"\b(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)", re.ASCII)
+VARIABLES_CLAUSE = re.compile(r"\bVARIABLES?\s+(\w+(?:\s*,\s*\w+)*)")
+RESERVED_NAMES = re.compile(
     "i|to|msg|number|packet|Dests|entry|past|network|held|events|vars|Procs|Load|Groups|Channel|Self|Numbers|Max|Min|"
     "Init|Next|Spec|Send|Receive|Ready|Control|Nat|Int|Seq|Len|IN|IF|LET|NEW|ALL|STATE|DOMAIN|UNION|OTHER|HAVE|TAKE|"
     "Each|Listed|Move|Internal|Head|Tail|Append|Range|With|Without|Place|Older|Queues|Packet|Signals?|"
@@ -32,7 +32,9 @@ RESERVED = re.compile(
 def variable_name(field: str) -> str:
     """Return the TLA+ variable for a field of a model state: its name, plus an underscore if that is taken."""
     name = re.sub(r"\W", lambda letter: f"u{ord(letter[0]):x}", field, flags=re.ASCII)
-    return f"{name}_" if RESERVED.fullmatch(name) or name in declared.definitions("CausalSystem") else name
+    return (
+        f"{name}_" if RESERVED_NAMES.fullmatch(name) or name in declared.collect_definitions("CausalSystem") else name
+    )
 
 
 def read_modules(path: Path) -> dict[str, str]:
@@ -43,44 +45,52 @@ def read_modules(path: Path) -> dict[str, str]:
     found: dict[str, str] = {}
     files = [path]
     for file in files:
-        text = read_bytes(file, "specification", LARGEST).decode("utf-8-sig", "replace").replace("\r\n", "\n")
-        header = HEADER.search(text)
+        text = read_bytes(file, "specification", MAX_MODULE_BYTES).decode("utf-8-sig", "replace").replace("\r\n", "\n")
+        header = MODULE_HEADER.search(text)
         if header is None:
             raise SpecificationError(f"{file} is not a TLA+ module: it has no line ---- MODULE Name ----")
         found.setdefault(header[1], text)
-        beside = (path.with_name(f"{name[:200]}.tla") for name in _listed(IMPORTED, text))
+        beside = (path.with_name(f"{name[:200]}.tla") for name in _find_declared_names(IMPORT_CLAUSE, text))
         files += [other for other in beside if other not in files and other.is_file()]
     return found
 
 
-def _listed(pattern: re.Pattern[str], text: str) -> list[str]:
+def _find_declared_names(pattern: re.Pattern[str], text: str) -> list[str]:
     return list(dict.fromkeys(re.findall(r"\w+", " ".join(pattern.findall(declared.COMMENT.sub("", text))))))
 
 
 @contextmanager
-def specified_by(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterator[None]:
+def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterator[None]:
     """Make the first of `modules` (name -> source) the model's specification for this package, within the context.
 
     A field of the model's state maps to the variable of the same name, if any; a state without named fields maps to the
     variable `state`. Raises SpecificationError if the module lacks a required base module or definition.
     """
     model, name = loaded.name, next(iter(modules))
-    variables = {variable for text in modules.values() for variable in _listed(VARIABLES, text)}
+    variables = {variable for text in modules.values() for variable in _find_declared_names(VARIABLES_CLAUSE, text)}
 
-    def image(state: Any) -> Image:
-        parts = named_parts(state) or {"state": state}
+    def map_variables(state: Any) -> TlaState:
+        parts = get_fields(state) or {"state": state}
         own = variables - {"past", "network", "held", "events"}
-        return {n: value_of(x) for field, x in parts.items() for n in (field, variable_name(field)) if n in own}
+        return {n: map_value(x) for field, x in parts.items() for n in (field, variable_name(field)) if n in own}
 
-    tables: list[dict[str, Any]] = [declared.MODULES, declared.SUPPLIED_TEXTS, declared.SUPPLIED_CLASSES, SHAPES]
+    tables: list[dict[str, Any]] = [
+        declared.SPEC_MODULES,
+        declared.CUSTOM_SOURCES,
+        declared.CUSTOM_CLASSES,
+        STATE_MAPPINGS,
+    ]
     before = [dict(table) for table in tables]
     try:
-        if model not in declared.MODULES or GENERATED in modules[name]:
-            SHAPES[model] = Shape(image)
-        declared.MODULES[model], declared.SUPPLIED_CLASSES[model] = name, type(loaded.model)
-        declared.SUPPLIED_TEXTS.update(modules)
-        _forget()
-        if declared.WORKLOAD not in declared.modules_of(name) or not {"Spec", "TypeOK"} <= declared.definitions(name):
+        if model not in declared.SPEC_MODULES or GENERATED_MARKER in modules[name]:
+            STATE_MAPPINGS[model] = StateMapping(map_variables)
+        declared.SPEC_MODULES[model], declared.CUSTOM_CLASSES[model] = name, type(loaded.model)
+        declared.CUSTOM_SOURCES.update(modules)
+        _clear_caches()
+        if declared.WORKLOAD_MODULE not in declared.list_extended_modules(name) or not {
+            "Spec",
+            "TypeOK",
+        } <= declared.collect_definitions(name):
             raise SpecificationError(
                 f"the module {name} must extend CausalSystem or CausalTransport, and define Spec and TypeOK: "
                 "`precede tlc null --write-spec FOLDER` writes a small one to start from"
@@ -90,10 +100,10 @@ def specified_by(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterator[No
         for table, old in zip(tables, before, strict=True):
             table.clear()
             table.update(old)
-        _forget()
+        _clear_caches()
 
 
-def _forget() -> None:
+def _clear_caches() -> None:
     """Empty the caches that are keyed by the name of a model or of a module."""
     for module in (declared, mapping):
         for function in vars(module).values():

@@ -11,48 +11,48 @@ from functools import lru_cache
 from itertools import permutations
 from pathlib import Path
 
-from ..engine.decoding import WholeState
-from .comparing import FrozenImage, StateSets, compare_images, frozen, read_dump
-from .mapping import Image, image_of
+from ..engine.decoding import FullState
+from .comparing import FrozenTlaState, StateSetComparison, compare_state_sets, freeze_state, read_dump
+from .mapping import TlaState, map_state
 from .values import Function, Process, Value, function
 
 
-def namings(image: Image) -> Iterator[Image]:
+def iter_permutations(tla_state: TlaState) -> Iterator[TlaState]:
     """Yield the state under every numbering of its model values, p1 = 1, ... first; or itself if it has none."""
-    if not isinstance(image["past"], Function):
-        yield image
+    if not isinstance(tla_state["past"], Function):
+        yield tla_state
         return
-    for naming in _namings(len(image["past"].pairs)):
-        yield {name: naming(value) for name, value in image.items()}
+    for permute in _all_numberings(len(tla_state["past"].pairs)):
+        yield {name: permute(value) for name, value in tla_state.items()}
 
 
 @lru_cache(maxsize=8)
-def _namings(processes: int) -> tuple[Callable[[Value], Value], ...]:
-    return tuple(_naming(numbers) for numbers in permutations(range(1, processes + 1)))
+def _all_numberings(processes: int) -> tuple[Callable[[Value], Value], ...]:
+    return tuple(_build_numbering(numbers) for numbers in permutations(range(1, processes + 1)))
 
 
-def _naming(numbers: Sequence[int]) -> Callable[[Value], Value]:
+def _build_numbering(numbers: Sequence[int]) -> Callable[[Value], Value]:
     """Return a function that replaces p1 by `numbers[0]`, and so on, and functions on 1..n by tuples."""
 
     @lru_cache(maxsize=100_000)
-    def named(value: Value) -> Value:
+    def substitute(value: Value) -> Value:
         if isinstance(value, Process):
             return numbers[value.number - 1]
         if isinstance(value, (tuple, frozenset)):
-            return type(value)(map(named, value))
+            return type(value)(map(substitute, value))
         if isinstance(value, Function):
-            return function((named(argument), named(part)) for argument, part in value.pairs)
+            return function((substitute(argument), substitute(part)) for argument, part in value.pairs)
         return value
 
-    return named
+    return substitute
 
 
-def compare_orbits(model: str, ours: Iterable[WholeState], dump: Path, channel: str = "unordered") -> StateSets:
+def compare_orbits(model: str, ours: Iterable[FullState], dump: Path, channel: str = "unordered") -> StateSetComparison:
     """Compare precede's states with all permutations of the states in TLC's dump file, as sets."""
     kept = 0
-    orbits: set[frozenset[FrozenImage]] = set()
-    for image in read_dump(dump):
+    orbits: set[frozenset[FrozenTlaState]] = set()
+    for tla_state in read_dump(dump):
         kept += 1
-        orbits.add(frozenset(frozen(named) for named in namings(image)))
-    theirs: Iterator[Image] = (dict(image) for orbit in orbits for image in orbit)
-    return compare_images((image_of(model, state, channel) for state in ours), theirs, (len(orbits), kept))
+        orbits.add(frozenset(freeze_state(named) for named in iter_permutations(tla_state)))
+    permuted: Iterator[TlaState] = (dict(tla_state) for orbit in orbits for tla_state in orbit)
+    return compare_state_sets((map_state(model, state, channel) for state in ours), permuted, (len(orbits), kept))

@@ -47,7 +47,7 @@ class Process:
     number: int
 
 
-class NotAValue(ValueError):
+class TlaParseError(ValueError):
     """The text is not a TLA+ value of a type that this project's specifications use."""
 
 
@@ -66,15 +66,15 @@ def function(pairs: Iterable[tuple[Value, Value]]) -> Value:
     return Function(distinct)
 
 
-def parse(text: str) -> Value:
+def parse_value(text: str) -> Value:
     """Parse the text of one value. Raises `TlaParseError`."""
     tokens = [*TOKEN.findall(text), END]
     try:
-        value, place = _value(tokens, 0)
+        value, index = _parse_at(tokens, 0)
     except IndexError:
-        raise NotAValue("the value ends too early") from None
-    if tokens[place] != END:
-        raise NotAValue(f"{tokens[place]!r} follows the value")
+        raise TlaParseError("the value ends too early") from None
+    if tokens[index] != END:
+        raise TlaParseError(f"{tokens[index]!r} follows the value")
     return value
 
 
@@ -84,87 +84,89 @@ def parse_state(text: str) -> dict[str, Value]:
     if parts[0].strip():
         name, equals, value = text.strip().partition(" = ")
         if not equals or not name.isidentifier():
-            raise NotAValue(f"{parts[0][:40]!r} is no variable of a state")
-        return {name: parse(value)}
-    return {name: parse(value) for name, value in zip(parts[1::2], parts[2::2], strict=True)}
+            raise TlaParseError(f"{parts[0][:40]!r} is no variable of a state")
+        return {name: parse_value(value)}
+    return {name: parse_value(value) for name, value in zip(parts[1::2], parts[2::2], strict=True)}
 
 
-def show(value: Value) -> str:
+def format_value(value: Value) -> str:
     """Format a value in TLA+ syntax, with sets and records in a fixed order."""
     if isinstance(value, bool):
         return "TRUE" if value else "FALSE"
     if isinstance(value, str):
         return '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
     if isinstance(value, tuple):
-        return f"<<{', '.join(map(show, value))}>>"
+        return f"<<{', '.join(map(format_value, value))}>>"
     if isinstance(value, Process):
         return f"p{value.number}"
     if isinstance(value, frozenset):
-        return f"{{{', '.join(sorted(map(show, value)))}}}"
+        return f"{{{', '.join(sorted(map(format_value, value)))}}}"
     if isinstance(value, Function):
         if value.pairs and all(isinstance(argument, str) for argument, _ in value.pairs):
-            return f"[{', '.join(sorted(f'{argument} |-> {show(v)}' for argument, v in value.pairs))}]"
-        return f"({' @@ '.join(sorted(f'{show(argument)} :> {show(v)}' for argument, v in value.pairs))})"
+            return f"[{', '.join(sorted(f'{argument} |-> {format_value(v)}' for argument, v in value.pairs))}]"
+        return (
+            f"({' @@ '.join(sorted(f'{format_value(argument)} :> {format_value(v)}' for argument, v in value.pairs))})"
+        )
     return str(value)
 
 
-def _value(tokens: list[str], place: int) -> tuple[Value, int]:
+def _parse_at(tokens: list[str], index: int) -> tuple[Value, int]:
     """Parse the value that starts at token `index`; return it and the index after it."""
-    token = tokens[place]
+    token = tokens[index]
     if token == "{":
-        items, place = _items(tokens, place + 1, "}")
-        return frozenset(items), place
+        items, index = _parse_items(tokens, index + 1, "}")
+        return frozenset(items), index
     if token == "<<":
-        items, place = _items(tokens, place + 1, ">>")
-        return tuple(items), place
+        items, index = _parse_items(tokens, index + 1, ">>")
+        return tuple(items), index
     if token == "[":
-        pairs, place = _pairs(tokens, place + 1, "|->", ",", "]")
-        return Function(frozenset(pairs)), place
+        pairs, index = _parse_pairs(tokens, index + 1, "|->", ",", "]")
+        return Function(frozenset(pairs)), index
     if token == "(":
-        pairs, place = _pairs(tokens, place + 1, ":>", "@@", ")")
-        return function(pairs), place
+        pairs, index = _parse_pairs(tokens, index + 1, ":>", "@@", ")")
+        return function(pairs), index
     if token in ("TRUE", "FALSE"):
-        return token == "TRUE", place + 1
+        return token == "TRUE", index + 1
     if token[:1] == '"' and len(token) > 1:
-        return re.sub(r"\\(.)", lambda escape: ESCAPES.get(escape[1], escape[1]), token[1:-1]), place + 1
+        return re.sub(r"\\(.)", lambda escape: ESCAPES.get(escape[1], escape[1]), token[1:-1]), index + 1
     if process := PROCESS.fullmatch(token):
-        return Process(int(process[1])), place + 1
+        return Process(int(process[1])), index + 1
     try:
-        return int(token), place + 1
+        return int(token), index + 1
     except ValueError:
         what = f"{token!r} is no value that precede knows" if token else "the value ends too early"
-        raise NotAValue(what) from None
+        raise TlaParseError(what) from None
 
 
-def _items(tokens: list[str], place: int, end: str) -> tuple[list[Value], int]:
+def _parse_items(tokens: list[str], index: int, end: str) -> tuple[list[Value], int]:
     """Parse comma-separated values up to the token `end`."""
     items: list[Value] = []
-    while tokens[place] != end:
+    while tokens[index] != end:
         if items:
-            place = _pass(tokens, place, ",")
-        value, place = _value(tokens, place)
+            index = _expect(tokens, index, ",")
+        value, index = _parse_at(tokens, index)
         items.append(value)
-    return items, place + 1
+    return items, index + 1
 
 
-def _pairs(
-    tokens: list[str], place: int, arrow: str, separator: str, end: str
+def _parse_pairs(
+    tokens: list[str], index: int, arrow: str, separator: str, end: str
 ) -> tuple[list[tuple[Value, Value]], int]:
     """Parse the fields of a record, or the arguments and values of a function, up to the token `end`."""
     pairs: list[tuple[Value, Value]] = []
-    while tokens[place] != end:
+    while tokens[index] != end:
         if pairs:
-            place = _pass(tokens, place, separator)
+            index = _expect(tokens, index, separator)
         if arrow == "|->":
-            argument, place = tokens[place], place + 1
+            argument, index = tokens[index], index + 1
         else:
-            argument, place = _value(tokens, place)
-        value, place = _value(tokens, _pass(tokens, place, arrow))
+            argument, index = _parse_at(tokens, index)
+        value, index = _parse_at(tokens, _expect(tokens, index, arrow))
         pairs.append((argument, value))
-    return pairs, place + 1
+    return pairs, index + 1
 
 
-def _pass(tokens: list[str], place: int, expected: str) -> int:
-    if tokens[place] != expected:
-        raise NotAValue(f"{expected!r} is missing before {tokens[place] or 'the end'!r}")
-    return place + 1
+def _expect(tokens: list[str], index: int, expected: str) -> int:
+    if tokens[index] != expected:
+        raise TlaParseError(f"{expected!r} is missing before {tokens[index] or 'the end'!r}")
+    return index + 1

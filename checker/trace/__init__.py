@@ -7,18 +7,18 @@
 The same run always gives the same bytes.
 """
 
-from .data import MOST_STEPS, Trace, TracePacket, TraceStep, Violation
+from .data import MAX_STEPS, Trace, TracePacket, TraceStep, Violation
 from .file import read_trace, write_trace
-from .recording import record, record_step
+from .recording import record_step, record_trace
 
 __all__ = [
-    "MOST_STEPS",
+    "MAX_STEPS",
     "Trace",
     "TracePacket",
     "TraceStep",
     "Violation",
     "read_trace",
-    "record",
     "record_step",
+    "record_trace",
     "write_trace",
 ]

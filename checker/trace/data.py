@@ -9,19 +9,29 @@ from typing import NamedTuple
 from precede.models import Message
 
 from ..bounds import Bounds
-from ..event_text import NUMBERS, Names, describe, kind_of, name
+from ..event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
 from ..history import MessageId
-from ..notebook import shown
+from ..notebook import render_html
 from ..programs import Recording
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from .values import Value, stored_classes
 
-__all__ = ["MOST_STEPS", "Delivery", "Trace", "TracePacket", "TraceState", "TraceStep", "Violation", "Waiting", "name"]
+__all__ = [
+    "MAX_STEPS",
+    "Delivery",
+    "Trace",
+    "TracePacket",
+    "TraceState",
+    "TraceStep",
+    "Violation",
+    "Waiting",
+    "format_message_id",
+]
 
-MOST_STEPS = 5000
+MAX_STEPS = 5000
 """The maximum length of a trace. The causal pasts of a run grow with the square of its length."""
 
-FROM_LOG = "precede audit"
+LOG_SOURCE = "precede audit"
 """The `source` of a trace that is an excerpt of an audited log."""
 
 Delivery = tuple[MessageId, int]
@@ -84,7 +94,7 @@ class TraceStep:
     @property
     def kind(self) -> str:
         """send | receive | internal | joint | duplicate | lose | crash | restart."""
-        return kind_of(self.event)
+        return event_kind(self.event)
 
     @property
     def process(self) -> int | None:
@@ -155,14 +165,14 @@ class Trace:
     steps: tuple[TraceStep, ...]
     settings: Mapping[str, Value] = field(default_factory=dict)
     digest: str | None = None
-    names: Names = NUMBERS
+    names: DisplayNames = NO_NAMES
     program: Recording | None = None
     """The command and the replies, if this is a run of an external program."""
 
     @property
     def is_of_log(self) -> bool:
         """Whether the run is an excerpt of a log: it has no model, no states and no bounds of its own."""
-        return self.source == FROM_LOG
+        return self.source == LOG_SOURCE
 
     def stored_classes(self) -> frozenset[str]:
         """Return the class names that the values of the trace carry. A replay encodes its values with these."""
@@ -190,7 +200,7 @@ class Trace:
 
     def _repr_html_(self) -> str:
         """Render the run in a notebook, as an interactive viewer."""
-        return shown("trace_in_notebook", self)
+        return render_html("trace_in_notebook", self)
 
     def state_before(self, number: int, process: int) -> Value:
         """Return the state of a process just before step `number` (counted from 0)."""

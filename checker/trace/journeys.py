@@ -10,7 +10,7 @@ from .data import Delivery, Trace, TracePacket, TraceStep
 
 
 @dataclass(frozen=True)
-class Journey:
+class PacketLifetime:
     """The steps in which one packet is sent, first waits, and ends. Steps count from 0; None means never.
 
     `waits_after` is the step after which it first had to wait, and `ended` the step that received or lost it. For a
@@ -26,7 +26,7 @@ class Journey:
 
 
 @dataclass(frozen=True)
-class Hold:
+class HoldInterval:
     """The steps during which a process holds an arrived message undelivered. `until` is None if that never ends."""
 
     message: MessageId
@@ -35,7 +35,7 @@ class Hold:
     until: int | None
 
 
-def journeys(trace: Trace) -> tuple[Journey, ...]:
+def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
     """Return the lifetime of every packet, in the order of transmission.
 
     On a FIFO channel a packet does not arrive, and so does not begin to wait, before the older ones have arrived.
@@ -56,7 +56,7 @@ def journeys(trace: Trace) -> tuple[Journey, ...]:
             elif trace.bounds.channel.startswith("fifo"):
                 occupied.add((packet.sender, packet.to))
     return tuple(
-        Journey(
+        PacketLifetime(
             packet,
             sent=i,
             waits_after=waits.get(packet.number),
@@ -69,32 +69,32 @@ def journeys(trace: Trace) -> tuple[Journey, ...]:
     )
 
 
-def holds(trace: Trace) -> tuple[Hold, ...]:
+def hold_intervals(trace: Trace) -> tuple[HoldInterval, ...]:
     """Return all intervals in which a message is held, by process and time."""
-    found: list[Hold] = []
+    found: list[HoldInterval] = []
     since: dict[Delivery, int] = {}
     for i, step in enumerate(trace.steps):
         for message, process in [held for held in since if held not in step.held]:
-            found.append(Hold(message, process, since.pop((message, process)), i))
+            found.append(HoldInterval(message, process, since.pop((message, process)), i))
         for held in step.held:
             since.setdefault(held, i)
-    found += [Hold(message, process, i, None) for (message, process), i in since.items()]
+    found += [HoldInterval(message, process, i, None) for (message, process), i in since.items()]
     return tuple(sorted(found, key=lambda hold: (hold.process, hold.since, hold.message)))
 
 
 def in_transit_at_end(trace: Trace) -> list[TracePacket]:
     """Return the packets that are still in transit at the end, in the order of transmission."""
-    return [journey.packet for journey in journeys(trace) if journey.ended is None]
+    return [lifetime.packet for lifetime in packet_lifetimes(trace) if lifetime.ended is None]
 
 
-def place_of(number: int, in_transit: Sequence[TracePacket]) -> int:
+def index_in_channel(number: int, in_transit: Sequence[TracePacket]) -> int:
     """Return the index, from 0, of packet `number` among those of its channel in `in_transit`, the oldest first."""
     packet = next(packet for packet in in_transit if packet.number == number)
     channel = [p.number for p in in_transit if (p.sender, p.to) == (packet.sender, packet.to)]
     return channel.index(number)
 
 
-def moved(in_transit: dict[int, TracePacket], step: TraceStep) -> None:
+def update_in_transit(in_transit: dict[int, TracePacket], step: TraceStep) -> None:
     """Apply `step` to `in_transit`, which maps numbers to packets."""
     if step.taken is not None and step.kind != "duplicate":
         del in_transit[step.taken]

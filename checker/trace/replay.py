@@ -11,20 +11,20 @@ from ..claims import CLAIMS
 from ..errors import HOLDS, VIOLATED, UsageError
 from ..formats import REPLAY
 from ..loading import LoadedModel, load_model
-from ..loading.digest import digest_of
+from ..loading.digest import model_digest
 from ..programs import Program
-from ..programs.model import NAME
+from ..programs.model import PROGRAM_MODEL_NAME
 from ..properties import LIVENESS, select_properties
 from ..run import ImpossibleStep, Run
-from ..run.judge import Judge
-from ..run.violations import AT_DELIVERIES, Loop, broken_at_end
+from ..run.judge import Monitor
+from ..run.violations import DELIVERY_STEP_PROPERTIES, LoopMonitor, is_violated_in_state
 from ..scenario import parse_scenario
-from .comparing import between, difference
+from .comparing import describe_state_difference, describe_step_difference
 from .data import Trace
 from .recording import record_step
 from .settings import with_settings
-from .text import plural
-from .values import encode, printable, same
+from .text import pluralize
+from .values import encode, is_same_value, printable
 
 _BUILT_IN_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]*(@[a-z-]+)?")
 
@@ -53,17 +53,17 @@ class ReplayResult:
 
 
 @dataclass
-class _Comparison:
+class _ReplayState:
     """The first difference and the violations that a replay has found so far."""
 
     step: int | None = None
     difference: str | None = None
     finished: bool = True
-    wrong: frozenset[str] = frozenset()
-    broken: bool | None = None
-    loop: Loop = field(default_factory=Loop)
+    violated: frozenset[str] = frozenset()
+    is_state_violated: bool | None = None
+    loop: LoopMonitor = field(default_factory=LoopMonitor)
 
-    def differs(self, step: int, difference: str | None) -> None:
+    def note_difference(self, step: int, difference: str | None) -> None:
         """Record a difference, unless it is None or an earlier one is recorded."""
         if difference is not None and self.difference is None:
             self.step, self.difference = step, difference
@@ -75,15 +75,15 @@ def replay(trace: Trace, model: str | Program | LoadedModel | None = None) -> Re
     A trace file never causes code to be loaded: a trace of a user's own model needs `model`, path/to/file.py:Class.
     Raises UsageError without it, and whatever loading the model or parsing the scenario raises.
     """
-    loaded = model if isinstance(model, LoadedModel) else reload(trace, model)
+    loaded = model if isinstance(model, LoadedModel) else load_trace_model(trace, model)
     scenario = None if trace.scenario is None else parse_scenario(trace.scenario[1], printable(trace.scenario[0]))
     run = Run(ModelCalls(loaded, trace.bounds), trace.bounds, scenario)
-    found = _compare(trace, run)
-    is_changed = trace.digest is not None and trace.digest != digest_of(loaded.model)
-    return _result(trace, found, _violation(trace, run, found), is_changed)
+    found = _replay_and_compare(trace, run)
+    is_changed = trace.digest is not None and trace.digest != model_digest(loaded.model)
+    return _build_result(trace, found, _violation_status(trace, run, found), is_changed)
 
 
-def reload(trace: Trace, model: str | Program | None = None) -> LoadedModel:
+def load_trace_model(trace: Trace, model: str | Program | None = None) -> LoadedModel:
     """Load the model of a trace with its readings and parameters. `model`, if given, overrides the trace's name.
 
     Raises UsageError if that would run a file or a command that only the trace names.
@@ -95,7 +95,7 @@ def reload(trace: Trace, model: str | Program | None = None) -> LoadedModel:
                 "a file names it: give --program COMMAND"
             )
         return load_model(replace(model, merge_states=trace.program.merge_states, timers=trace.program.timers))
-    if trace.model == NAME:
+    if trace.model == PROGRAM_MODEL_NAME:
         raise UsageError("the run is that of a program, but this file lacks its answers: use the original trace")
     if isinstance(model, Program):
         raise UsageError(f"--program: the trace is of {printable(trace.model)[:200]!r}, not of a program")
@@ -108,65 +108,65 @@ def reload(trace: Trace, model: str | Program | None = None) -> LoadedModel:
     return with_settings(loaded, trace.settings)
 
 
-def _compare(trace: Trace, run: Run) -> _Comparison:
-    found, classes = _Comparison(), trace.stored_classes()
+def _replay_and_compare(trace: Trace, run: Run) -> _ReplayState:
+    found, classes = _ReplayState(), trace.stored_classes()
     for process, recorded in enumerate(trace.initial, 1):
         now = encode(run.locals[process].state, classes=classes)
-        if not same(now, recorded):
-            found.differs(0, f"the initial state of process {process}: {between(recorded, now)}")
+        if not is_same_value(now, recorded):
+            found.note_difference(
+                0, f"the initial state of process {process}: {describe_state_difference(recorded, now)}"
+            )
     property = trace.violation.property if trace.violation else ""
-    judge, found.loop = _judge_of(trace, run), Loop(property)
-    found.wrong = judge.wrong_at_start(run)
-    found.broken = broken_at_end(run, property)
+    monitor, found.loop = _make_monitor(trace, run), LoopMonitor(property)
+    found.violated = monitor.wrong_at_start(run)
+    found.is_state_violated = is_violated_in_state(run, property)
     if trace.loop == 0:
-        found.loop.see(run, None)
+        found.loop.observe(run, None)
     for number, old in enumerate(trace.steps, 1):
         before = dict(run.locals)
         try:
             taken = run.apply(old.event)
         except ImpossibleStep as error:
-            found.differs(number, str(error))
+            found.note_difference(number, str(error))
             found.finished = False
             return found
         if number <= trace.violated_after:
-            found.wrong |= taken.wrong | judge.wrong_after(run, before, taken)
-            found.broken = broken_at_end(run, property) if number == trace.violated_after else None
+            found.violated |= taken.wrong | monitor.wrong_after(run, before, taken)
+            found.is_state_violated = is_violated_in_state(run, property) if number == trace.violated_after else None
         if trace.loop is not None and number >= trace.loop:
-            found.loop.see(run, taken if number > trace.loop else None)
-        found.differs(number, difference(old, record_step(run.calls.model, taken, classes)))
+            found.loop.observe(run, taken if number > trace.loop else None)
+        found.note_difference(number, describe_step_difference(old, record_step(run.calls.model, taken, classes)))
     return found
 
 
-def _judge_of(trace: Trace, run: Run) -> Judge:
+def _make_monitor(trace: Trace, run: Run) -> Monitor:
     """Return a monitor for the violated property if it is a paper's claim, else one that checks nothing."""
     property = trace.violation.property if trace.violation else None
     if property is None or property not in CLAIMS:
-        return Judge(())
-    return Judge(select_properties([property], run.calls.model, trace.model))
+        return Monitor(())
+    return Monitor(select_properties([property], run.calls.model, trace.model))
 
 
-def _violation(trace: Trace, run: Run, found: _Comparison) -> str:
+def _violation_status(trace: Trace, run: Run, found: _ReplayState) -> str:
     if trace.violation is None:
         return "none recorded"
     if not found.finished:
         return "not judged"
     property = trace.violation.property
-    if property in AT_DELIVERIES or property in CLAIMS:
-        return "there" if property in found.wrong else "gone"
-    broken = found.broken
+    if property in DELIVERY_STEP_PROPERTIES or property in CLAIMS:
+        return "there" if property in found.violated else "gone"
+    broken = found.is_state_violated
     if broken is not None and trace.loop is not None:
-        broken = found.loop.starves(run) if property in LIVENESS else None
+        broken = found.loop.is_fair_violation(run) if property in LIVENESS else None
     return "not judged" if broken is None else "there" if broken else "gone"
 
 
-def _result(trace: Trace, found: _Comparison, violation: str, is_changed: bool) -> ReplayResult:
+def _build_result(trace: Trace, found: _ReplayState, violation: str, is_changed: bool) -> ReplayResult:
     is_same = found.difference is None
     if is_same and not trace.steps:
         text = "the same initial states; the trace has no steps, so nothing else was compared"
     elif is_same:
-        text = (
-            f"the same: all {plural(len(trace.steps), 'step')} give the recorded packets, deliveries, waits and states"
-        )
+        text = f"the same: all {pluralize(len(trace.steps), 'step')} give the recorded packets, deliveries, waits and states"
     else:
         label = f"step {found.step} ({trace.steps[found.step - 1].label})" if found.step else "the start"
         text = f"different from {label} on: {found.difference}"

@@ -8,17 +8,17 @@ from typing import Any
 
 from ..errors import ConfigurationError, SpecificationError
 from ..loading import LoadedModel
-from ..loading.user_code import one_line, prints_to_stderr, raise_if_stop
+from ..loading.user_code import format_exception, raise_if_stop, redirect_stdout_to_stderr
 from .values import Value, printable
 
-MOST_SETS = 10_000
-LARGEST = 2**53
+MAX_SETS = 10_000
+MAX_INTEGER = 2**53
 
 
 def is_setting(value: Value) -> bool:
     """Return whether an encoded value is a valid parameter: an integer, or a list of sets of integers."""
     if isinstance(value, list):
-        return len(value) <= MOST_SETS and all(map(_is_set, value))
+        return len(value) <= MAX_SETS and all(map(_is_set, value))
     return _is_number(value)
 
 
@@ -32,16 +32,18 @@ def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedM
         if name not in known:
             having = f"it has {', '.join(known)}" if known else "it has none"
             raise ConfigurationError(f"{loaded.name} has no parameter {printable(name)[:60]!r}; {having}")
-    values = {name: _decoded(value) for name, value in settings.items()}
+    values = {name: _decode_setting(value) for name, value in settings.items()}
     try:
-        with prints_to_stderr():
+        with redirect_stdout_to_stderr():
             return replace(loaded, model=replace(loaded.model, **values))
     except BaseException as error:
         raise_if_stop(error)
-        raise SpecificationError(f"{loaded.name} refuses the settings of the trace: {one_line(error)}") from None
+        raise SpecificationError(
+            f"{loaded.name} refuses the settings of the trace: {format_exception(error)}"
+        ) from None
 
 
-def _decoded(value: Value) -> Any:
+def _decode_setting(value: Value) -> Any:
     return tuple(frozenset(part["set"]) for part in value) if isinstance(value, list) else value
 
 
@@ -52,4 +54,4 @@ def _is_set(value: Value) -> bool:
 
 
 def _is_number(value: Value) -> bool:
-    return type(value) is int and abs(value) <= LARGEST
+    return type(value) is int and abs(value) <= MAX_INTEGER

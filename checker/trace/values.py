@@ -18,7 +18,7 @@ from math import copysign, isfinite
 from types import NoneType
 from typing import Any
 
-from ..calls.values import DEEPEST
+from ..calls.values import MAX_DEPTH
 from ..errors import ModelError
 from ..loading.user_code import raise_if_stop
 from ..programs import Body, Node
@@ -26,7 +26,7 @@ from ..programs import Body, Node
 Value = Any
 """An encoded value: None, bool, int, float, str, list of values, or dict from str to values."""
 
-LARGEST_INT = 2**53
+MAX_EXACT_INT = 2**53
 CLASS = "class"
 """The key of a class name. It is a keyword of Python, so no field has this name."""
 _PLAIN = (NoneType, bool, int, tuple, frozenset, str, float)
@@ -35,10 +35,10 @@ _PLAIN = (NoneType, bool, int, tuple, frozenset, str, float)
 def encode(value: object, depth: int = 0, classes: Set[str] = frozenset()) -> Value:
     """Encode a value of a model, with the class names in `classes`.
 
-    Raises ModelError for a value that is nested deeper than `DEEPEST`.
+    Raises ModelError for a value that is nested deeper than `MAX_DEPTH`.
     """
-    if depth > DEEPEST:
-        raise ModelError(f"a state or packet is nested deeper than {DEEPEST} levels and cannot be written to a trace")
+    if depth > MAX_DEPTH:
+        raise ModelError(f"a state or packet is nested deeper than {MAX_DEPTH} levels and cannot be written to a trace")
     encoded = _encode_content(value, depth, classes)
     if not classes or (name := _class_name(type(value))) not in classes:
         return encoded
@@ -51,11 +51,11 @@ def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
     if value is None or isinstance(value, bool | float):
         return value if value is None or isfinite(value) else {"text": str(value)}
     if isinstance(value, int):
-        return int(value) if abs(value) <= LARGEST_INT else {"int": hex(value)}
+        return int(value) if abs(value) <= MAX_EXACT_INT else {"int": hex(value)}
     if isinstance(value, str):
         return str(value)
     if isinstance(value, Node | Body):
-        return _of_json(value.shown())
+        return _encode_program_json(value.shown())
     if isinstance(value, Set):
         return {"set": _encode_sorted(value, depth + 1, classes)}
     if isinstance(value, Mapping):
@@ -70,9 +70,9 @@ def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
 def _encode_sorted(items: Iterable[object], depth: int, classes: Set[str]) -> list[Value]:
     """Encode the items of a set. Class names only break ties, so that they do not move an item."""
     if not classes:
-        return sorted((encode(item, depth) for item in items), key=_order)
+        return sorted((encode(item, depth) for item in items), key=_sort_key)
     pairs = ([encode(item, depth), encode(item, depth, classes)] for item in items)
-    return [named for _, named in sorted(pairs, key=_order)]
+    return [named for _, named in sorted(pairs, key=_sort_key)]
 
 
 def _fields(value: Any) -> dict[str, Any] | None:
@@ -106,7 +106,7 @@ def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
                 alike[tuple(named)].add(type(value))
             if depth or not named:  # an outermost record is shown with its field names
                 is_whole = isinstance(encoded, float) and encoded.is_integer()  # most readers of JSON take 1.0 for 1
-                alike[show(int(encoded) if is_whole else encoded)].add(type(value))
+                alike[format_value(int(encoded) if is_whole else encoded)].add(type(value))
             if named:
                 inner += named.values()
             elif isinstance(value, tuple | list | Set | Mapping):
@@ -129,60 +129,62 @@ def _has_class(value: Value) -> bool:
     return isinstance(value, dict) and next(iter(value), None) == CLASS and isinstance(value[CLASS], str)
 
 
-def _of_json(value: Any, depth: int = 0) -> Value:
+def _encode_program_json(value: Any, depth: int = 0) -> Value:
     """Encode a program's JSON. The outermost object is a record; inner ones are mappings, which show their keys."""
-    if depth == DEEPEST // 2:
+    if depth == MAX_DEPTH // 2:
         return json.dumps(value)
     if isinstance(value, list):
-        return [_of_json(part, depth + 1) for part in value]
+        return [_encode_program_json(part, depth + 1) for part in value]
     if not isinstance(value, dict):
         return encode(value)
-    record = {name: _of_json(part, depth + 1) for name, part in value.items()}
-    if depth == 0 and record and _special(record) is None:
+    record = {name: _encode_program_json(part, depth + 1) for name, part in value.items()}
+    if depth == 0 and record and _format_tagged(record) is None:
         return record
     return {"map": [[name, record[name]] for name in sorted(record)]}
 
 
-def show(value: Value) -> str:
+def format_value(value: Value) -> str:
     """Format an encoded value on one line, in the papers' notation: (1,2,{3,4}). The result is safe to print."""
     if isinstance(value, list):
-        return f"({_joined(value)})"
+        return f"({_join_values(value)})"
     if _has_class(value):
         name, *parts = value.values()
-        return f"{printable(name)}({_joined(parts)})"
+        return f"{printable(name)}({_join_values(parts)})"
     if isinstance(value, dict):
-        if (special := _special(value)) is not None:
+        if (special := _format_tagged(value)) is not None:
             return special
-        return f"({_joined(list(value.values()))})"
+        return f"({_join_values(list(value.values()))})"
     if value is None:
         return "-"
     return printable(value) if isinstance(value, str) else str(value)
 
 
-def show_named(value: Value) -> str:
+def format_record(value: Value) -> str:
     """Format an encoded value on one line, with field names if it is a record: CI = {(1,1,{2})}, DC = {}."""
-    if isinstance(value, dict) and _special(value) is None:
-        return ", ".join(f"{printable(name)} = {text}" for name, text in show_fields(value))
-    return show(value)
+    if isinstance(value, dict) and _format_tagged(value) is None:
+        return ", ".join(f"{printable(name)} = {text}" for name, text in format_fields(value))
+    return format_value(value)
 
 
-def show_fields(value: Value) -> list[tuple[str, str]]:
+def format_fields(value: Value) -> list[tuple[str, str]]:
     """Return (name, formatted value) for each field of a state. A state without fields is one field, "state"."""
-    return [(name, show(v)) for name, v in _named(value).items()]
+    return [(name, format_value(v)) for name, v in _as_record(value).items()]
 
 
-def differences(before: Value, after: Value) -> list[tuple[str, str]]:
+def diff_values(before: Value, after: Value) -> list[tuple[str, str]]:
     """Return the changes from one encoded value to another, as (field or element, description) pairs.
 
     Vectors and matrices are compared element by element, counted from 1 as the papers do; sets by their elements.
     """
-    old, new = _named(before), _named(after)
+    old, new = _as_record(before), _as_record(after)
     found: list[tuple[str, str]] = []
     for name in [*old, *(n for n in new if n not in old)]:
         if name not in old or name not in new:
-            found.append((name, f"{show(old[name])} -> gone" if name in old else f"new: {show(new[name])}"))
+            found.append(
+                (name, f"{format_value(old[name])} -> gone" if name in old else f"new: {format_value(new[name])}")
+            )
         else:
-            found += _changes(name, old[name], new[name])
+            found += _diff_field(name, old[name], new[name])
     return found
 
 
@@ -191,62 +193,62 @@ def printable(text: str) -> str:
     return "".join(c if c.isprintable() else "�" for c in text)
 
 
-def _changes(name: str, old: Value, new: Value) -> list[tuple[str, str]]:
-    if same(old, new):
+def _diff_field(name: str, old: Value, new: Value) -> list[tuple[str, str]]:
+    if is_same_value(old, new):
         return []
     if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
         return [
             change
             for i, (a, b) in enumerate(zip(old, new, strict=True), 1)
-            for change in _changes(f"{name}[{i}]", a, b)
+            for change in _diff_field(f"{name}[{i}]", a, b)
         ]
     if _is_set(old) and _is_set(new):
-        gone = [f"- {show(v)}" for v in old["set"] if not _contains(new["set"], v)]
-        come = [f"+ {show(v)}" for v in new["set"] if not _contains(old["set"], v)]
-        return [(name, "  ".join(gone + come))]
-    return [(name, f"{show(old)} -> {show(new)}")]
+        removed = [f"- {format_value(v)}" for v in old["set"] if not _contains(new["set"], v)]
+        added = [f"+ {format_value(v)}" for v in new["set"] if not _contains(old["set"], v)]
+        return [(name, "  ".join(removed + added))]
+    return [(name, f"{format_value(old)} -> {format_value(new)}")]
 
 
-def same(a: Value, b: Value) -> bool:
+def is_same_value(a: Value, b: Value) -> bool:
     """Return whether two encoded values are equal, treating 1, 1.0 and true as different."""
-    return _order(a) == _order(b)
+    return _sort_key(a) == _sort_key(b)
 
 
 def _contains(values: Iterable[Value], value: Value) -> bool:
-    return any(same(v, value) for v in values)
+    return any(is_same_value(v, value) for v in values)
 
 
 def _is_set(value: Value) -> bool:
     return isinstance(value, dict) and set(value) == {"set"} and isinstance(value["set"], list)
 
 
-def _named(value: Value) -> dict[str, Value]:
-    if isinstance(value, dict) and value and _special(value) is None:
+def _as_record(value: Value) -> dict[str, Value]:
+    if isinstance(value, dict) and value and _format_tagged(value) is None:
         return value
     return {"state": value}
 
 
-def _special(value: dict[str, Value]) -> str | None:
+def _format_tagged(value: dict[str, Value]) -> str | None:
     """Format a tagged object (a set, a mapping, a large integer or an opaque value); return None for a record."""
     if len(value) != 1:
         return None
     kind, content = next(iter(value.items()))
     if kind == "set" and isinstance(content, list):
-        return f"{{{_joined(content)}}}"
+        return f"{{{_join_values(content)}}}"
     if kind == "map" and isinstance(content, list) and all(isinstance(p, list) and len(p) == 2 for p in content):
-        return f"{{{', '.join(f'{show(k)}: {show(v)}' for k, v in content)}}}"
+        return f"{{{', '.join(f'{format_value(k)}: {format_value(v)}' for k, v in content)}}}"
     if kind in ("int", "text") and isinstance(content, str):
         return printable(content)
     return None
 
 
-def _joined(values: list[Value]) -> str:
+def _join_values(values: list[Value]) -> str:
     """Join values with ", " if all are lists or all are objects, such as the rows of a matrix; else with ","."""
     apart = any(all(isinstance(v, kind) for v in values) for kind in (list, dict))
-    return (", " if apart else ",").join(map(show, values))
+    return (", " if apart else ",").join(map(format_value, values))
 
 
-def _order(value: Value) -> tuple[Any, ...]:
+def _sort_key(value: Value) -> tuple[Any, ...]:
     """Return a key that orders all encoded values: by type, then by value."""
     if value is None:
         return (0,)
@@ -259,8 +261,8 @@ def _order(value: Value) -> tuple[Any, ...]:
     if isinstance(value, str):
         return (4, value)
     if isinstance(value, list):
-        return (5, tuple(map(_order, value)))
-    return (6, tuple((name, _order(v)) for name, v in value.items()))
+        return (5, tuple(map(_sort_key, value)))
+    return (6, tuple((name, _sort_key(v)) for name, v in value.items()))
 
 
 def _stable_repr(value: object) -> str:

@@ -9,30 +9,30 @@ from ..bounds import Bounds
 from ..history import MessageId
 from ..result import Event, ReceiveEvent, SendEvent
 from .data import TracePacket, TraceState, TraceStep, Waiting
-from .fields import Fields, Wrong
+from .fields import JsonFields, TraceFormatError
 
-MOST_COPIES = 100_000
+MAX_COPIES = 100_000
 
 
-def read_steps(found: list[Fields], bounds: Bounds) -> tuple[TraceStep, ...]:
+def read_steps(steps: list[JsonFields], bounds: Bounds) -> tuple[TraceStep, ...]:
     """Convert the steps to the current form, numbering the packets in the order of transmission."""
     numbers: dict[tuple[MessageId, int], int] = {}
-    return tuple(_step(step, bounds, numbers) for step in found)
+    return tuple(_convert_step(step, bounds, numbers) for step in steps)
 
 
-def _step(found: Fields, bounds: Bounds, numbers: dict[tuple[MessageId, int], int]) -> TraceStep:
+def _convert_step(fields: JsonFields, bounds: Bounds, numbers: dict[tuple[MessageId, int], int]) -> TraceStep:
     n = bounds.processes
-    process, (sender, number) = found.integer("process", 1, n), found.message("message", n)
-    message = Message(sender, number, frozenset(found.integers("dests", 1, n)))
-    alternative = found.integer("alternative", 0, 10**6)
-    kind = found.text("kind")
+    process, (sender, number) = fields.integer("process", 1, n), fields.message("message", n)
+    message = Message(sender, number, frozenset(fields.integers("dests", 1, n)))
+    alternative = fields.integer("alternative", 0, 10**6)
+    kind = fields.string("kind")
     if kind not in ("send", "receive"):
-        raise Wrong(f"{found.where}.kind: must be 'send' or 'receive'")
+        raise TraceFormatError(f"{fields.where}.kind: must be 'send' or 'receive'")
     event: Event = SendEvent(process, message.dests, alternative)
     if kind == "receive":
         event = ReceiveEvent(process, (sender, number), alternative)
     packets = []
-    for packet in found.objects("packets", n):
+    for packet in fields.objects("packets", n):
         to = packet.integer("to", 1, n)
         numbers[message[:2], to] = len(numbers) + 1
         packets.append(
@@ -46,13 +46,13 @@ def _step(found: Fields, bounds: Bounds, numbers: dict[tuple[MessageId, int], in
                 bytes=packet.optional_integer("bytes", 0, 2**53),
             )
         )
-    waiting = [(w.message("message", n), w.integer("at", 1, n)) for w in found.objects("waiting", MOST_COPIES)]
+    waiting = [(w.message("message", n), w.integer("at", 1, n)) for w in fields.objects("waiting", MAX_COPIES)]
     return TraceStep(
         event=event,
         message=message,
         taken=numbers.get((message[:2], process), 0) if kind == "receive" else None,
         packets=tuple(packets),
-        delivered=tuple((m, process) for m in found.messages("delivered", n)),
+        delivered=tuple((m, process) for m in fields.messages("delivered", n)),
         waiting=tuple(Waiting(numbers.get(copy, 0), *copy) for copy in waiting),
-        states=(TraceState(process, found.value("state")),),
+        states=(TraceState(process, fields.value("state")),),
     )

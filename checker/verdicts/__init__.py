@@ -5,9 +5,9 @@ precede commands. `rows` and `loader` hold the data (registry/*.toml); `tasks` a
 evidence; `session` schedules it; `rules` derives the verdicts; `report`, `findings` and `paper_pages` present them.
 """
 
-from .deciding import Decided, Session
+from .deciding import DecidedRow, Session
 from .deriving import VERDICTS
 from .loading import load_registry, select_rows
-from .rows import Evidence, Row
+from .rows import Evidence, RegistryRow
 
-__all__ = ["VERDICTS", "Decided", "Evidence", "Row", "Session", "load_registry", "select_rows"]
+__all__ = ["VERDICTS", "DecidedRow", "Evidence", "RegistryRow", "Session", "load_registry", "select_rows"]

@@ -5,10 +5,10 @@ from __future__ import annotations
 from ..api.model_check import CheckOptions, Mode
 from ..engine import Limits
 from ..errors import UsageError
-from .comparing import Measure
-from .exploring import Check, Seek
-from .silences import Silences
-from .solving import BoundedRuns
+from .comparing import SizesTask
+from .exploring import CheckTask, DirectedSearchTask
+from .silences import StarvationTask
+from .solving import BmcTask
 from .tools import Task
 
 
@@ -18,12 +18,12 @@ def check_task(options: CheckOptions) -> Task:
     if options.silence is not None:
         if options.sends is None:
             raise UsageError("with --silence, give --sends too")
-        return Silences(problem, options.silence)
+        return StarvationTask(problem, options.silence)
     match options.mode:
         case Mode.SIZES:
-            return Measure(problem, problem.limits or Limits())
+            return SizesTask(problem, problem.limits or Limits())
         case Mode.Z3:
-            return BoundedRuns(problem.calls, problem.bounds, options.max_steps, options.sends, options.time_limit)
+            return BmcTask(problem.calls, problem.bounds, options.max_steps, options.sends, options.time_limit)
         case Mode.DIRECTED:
-            return Seek(problem, options.max_runs, options.seed, options.time_limit)
-    return Check(problem)
+            return DirectedSearchTask(problem, options.max_runs, options.seed, options.time_limit)
+    return CheckTask(problem)

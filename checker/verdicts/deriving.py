@@ -22,14 +22,14 @@ from typing import NamedTuple
 
 from precede.models.catalog import CATALOG
 
-from .rows import ASPECTS, Evidence, Row
+from .rows import ASPECTS, Evidence, RegistryRow
 from .sources import is_second_hand
 
 VERDICTS = ("proved", "holds up to", "refuted", "no effect", "open")
-FALSE = ("violated", "refuted")
-WHOLE = ("holds", "measured")
+NEGATIVE_OUTCOMES = ("violated", "refuted")
+EXHAUSTIVE_OUTCOMES = ("holds", "measured")
 
-BY_NAME = {
+ASPECT_BY_NAME = {
     "CausalOrder": "causal order",
     "Delivery": "delivery",
     "Integrity": "delivery",
@@ -40,7 +40,7 @@ BY_NAME = {
     "units": "size bound",
     "bytes": "size bound",
 }
-BY_PREFIX = {
+ASPECT_BY_PREFIX = {
     "C-KS-T4": "causal order",
     "C-KS-T5": "delivery",
     "C-KS-T7": "exactness",
@@ -60,7 +60,7 @@ BY_PREFIX = {
 """The aspect that a claim is about, by the prefix of its id."""
 
 
-class Answer(NamedTuple):
+class Observation(NamedTuple):
     """One outcome as input to the rules. `is_search` marks a random search, which cannot show that a property holds."""
 
     name: str
@@ -70,78 +70,83 @@ class Answer(NamedTuple):
     is_search: bool = False
 
     @property
-    def says_nothing(self) -> bool:
+    def is_inconclusive(self) -> bool:
         """Whether this is a random search that found nothing."""
         return self.is_search and self.verdict == "incomplete"
 
 
-def answer_of(evidence: Evidence, name: str, verdict: str) -> Answer:
+def make_observation(evidence: Evidence, name: str, verdict: str) -> Observation:
     """Build the observation for one property or claim of a piece of evidence."""
-    return Answer(name, evidence.engine, verdict, evidence.asks.get(name), evidence.is_search)
+    return Observation(name, evidence.engine, verdict, evidence.asks.get(name), evidence.is_search)
 
 
-def verdict_of(row: Row, answers: Iterable[Answer]) -> str:
+def derive_verdict(row: RegistryRow, observations: Iterable[Observation]) -> str:
     """Derive the verdict on a row from the observations of its deciding evidence."""
-    answers = [answer for answer in answers if decides(row, answer) and not answer.says_nothing]
-    verdicts = {answer.verdict for answer in answers}
-    if verdicts & set(FALSE):
+    observations = [
+        observation for observation in observations if is_relevant(row, observation) and not observation.is_inconclusive
+    ]
+    verdicts = {observation.verdict for observation in observations}
+    if verdicts & set(NEGATIVE_OUTCOMES):
         return "open" if is_second_hand(row) else "refuted"
-    proofs = [answer.verdict for answer in answers if answer.engine == "prove"]
+    proofs = [observation.verdict for observation in observations if observation.engine == "prove"]
     if proofs and set(proofs) == {"proved"}:
         return "proved"
-    if not row.is_claim and _no_effect(answers):
+    if not row.is_claim and _has_no_effect(observations):
         return "no effect"
-    aside = ("not applicable", "same", "differs")
-    explored = [a.verdict for a in answers if a.engine != "prove" and a.verdict not in aside]
-    if explored and all(verdict in WHOLE for verdict in explored):
+    ignored = ("not applicable", "same", "differs")
+    explored = [a.verdict for a in observations if a.engine != "prove" and a.verdict not in ignored]
+    if explored and all(verdict in EXHAUSTIVE_OUTCOMES for verdict in explored):
         return "holds up to"
-    compared = [answer.verdict for answer in answers if answer.verdict in ("same", "differs")]
+    compared = [observation.verdict for observation in observations if observation.verdict in ("same", "differs")]
     return "holds up to" if row.is_claim and compared and set(compared) == {"same"} else "open"
 
 
-def _no_effect(answers: list[Answer]) -> bool:
+def _has_no_effect(observations: list[Observation]) -> bool:
     """Return whether the reading gives the same deliveries (or behaviours) and facts as the default."""
-    compared = {a.name: a.verdict for a in answers if a.engine in ("compare", "behaviour")}
+    compared = {a.name: a.verdict for a in observations if a.engine in ("compare", "behaviour")}
     kinds = [compared[name] for name in ("deliveries", "behaviour", "facts", "state facts") if name in compared]
     return bool(compared.keys() & {"deliveries", "behaviour"}) and set(kinds) == {"same"}
 
 
-def decides(row: Row, answer: Answer) -> bool:
+def is_relevant(row: RegistryRow, observation: Observation) -> bool:
     """Return whether an observation counts towards the verdict on the row."""
-    if answer.engine in ("compare", "behaviour", "sizes") and row.claimed is None:
+    if observation.engine in ("compare", "behaviour", "sizes") and row.claimed is None:
         return True
     if row.claimed is not None:
-        return answer.name in row.claimed or answer.engine in ("compare", "behaviour")
-    if row.is_claim or answer.name not in BY_NAME:
+        return observation.name in row.claimed or observation.engine in ("compare", "behaviour")
+    if row.is_claim or observation.name not in ASPECT_BY_NAME:
         return True
-    return answer.name in CATALOG[row.about.partition("@")[0]].claims
+    return observation.name in CATALOG[row.about.partition("@")[0]].claims
 
 
-def aspects_of(answers: Iterable[Answer]) -> dict[str, str | None]:
+def derive_aspect_verdicts(observations: Iterable[Observation]) -> dict[str, str | None]:
     """Return the verdict on each aspect: refuted before open before proved before holds up to; None if unchecked."""
-    answers = list(answers)
-    found = _words(answer for answer in answers if not answer.says_nothing)
+    observations = list(observations)
+    found = _verdicts_by_aspect(observation for observation in observations if not observation.is_inconclusive)
     order = ("refuted", "open", "proved", "holds up to")
     verdicts = {aspect: next((w for w in order if w in words), None) for aspect, words in found.items()}
-    return {aspect: verdict or ("open" if _words(answers)[aspect] else None) for aspect, verdict in verdicts.items()}
+    return {
+        aspect: verdict or ("open" if _verdicts_by_aspect(observations)[aspect] else None)
+        for aspect, verdict in verdicts.items()
+    }
 
 
-def _words(answers: Iterable[Answer]) -> dict[str, set[str]]:
+def _verdicts_by_aspect(observations: Iterable[Observation]) -> dict[str, set[str]]:
     found: dict[str, set[str]] = {aspect: set() for aspect in ASPECTS}
-    for answer in answers:
-        aspect = answer.aspect or aspect_of(answer.name)
-        if aspect is not None and answer.verdict not in ("same", "differs", "not applicable"):
-            found[aspect].add(_word(answer.verdict))
+    for observation in observations:
+        aspect = observation.aspect or aspect_of(observation.name)
+        if aspect is not None and observation.verdict not in ("same", "differs", "not applicable"):
+            found[aspect].add(_outcome_to_verdict(observation.verdict))
     return found
 
 
 def aspect_of(name: str) -> str | None:
     """Return the aspect (causal order, delivery, ...) that a property or claim is about; None if there is none."""
-    if name in BY_NAME:
-        return BY_NAME[name]
-    return next((aspect for prefix, aspect in BY_PREFIX.items() if name.startswith(prefix)), None)
+    if name in ASPECT_BY_NAME:
+        return ASPECT_BY_NAME[name]
+    return next((aspect for prefix, aspect in ASPECT_BY_PREFIX.items() if name.startswith(prefix)), None)
 
 
-def _word(verdict: str) -> str:
+def _outcome_to_verdict(verdict: str) -> str:
     words = {"holds": "holds up to", "measured": "holds up to", "proved": "proved"}
-    return "refuted" if verdict in FALSE else words.get(verdict, "open")
+    return "refuted" if verdict in NEGATIVE_OUTCOMES else words.get(verdict, "open")

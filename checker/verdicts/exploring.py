@@ -7,62 +7,65 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ..engine.property_bits import MOST_OWN
-from ..exploration import examine
+from ..engine.property_bits import MAX_PYTHON_PROPERTIES
+from ..exploration import model_check
 from ..properties import select_properties
-from ..report import assumptions
-from ..result import Result, Witness
+from ..report import describe_bounds
+from ..result import Counterexample, Result
 from ..stop_reason import is_interrupt
-from .outcomes import Outcome, Ran
-from .tools import Tools
+from .outcomes import Outcome, TaskResult
+from .tools import TaskContext
 
 if TYPE_CHECKING:
-    from ..question import Question
+    from ..question import Problem
     from ..trace import Trace
 
 
-def key_of(question: Question) -> tuple[object, ...]:
+def problem_key(problem: Problem) -> tuple[object, ...]:
     """Return a key that identifies a problem, apart from its properties."""
-    loaded, scenario = question.calls.loaded, question.scenario
+    loaded, scenario = problem.calls.loaded, problem.scenario
     settings = tuple(sorted((name, repr(value)) for name, value in loaded.settings.items()))
     text = scenario and (scenario.name, scenario.text)
-    return loaded.name, tuple(sorted(loaded.readings.items())), settings, question.bounds, text
+    return loaded.name, tuple(sorted(loaded.readings.items())), settings, problem.bounds, text
 
 
 @dataclass(frozen=True)
-class Check:
+class CheckTask:
     """`precede check`: model-checks properties within a bound."""
 
-    question: Question
+    problem: Problem
 
     @property
     def key(self) -> object:
         """The identity of the task: the problem, the search options and the limits."""
-        return "check", key_of(self.question), self.question.search, self.question.limits
+        return "check", problem_key(self.problem), self.problem.search, self.problem.limits
 
     @property
     def bound(self) -> str:
         """A description of the explored runs."""
-        scenario, search = self.question.scenario, self.question.search
+        scenario, search = self.problem.scenario, self.problem.search
         walks = f"{search.walks:,} random walks, seed {search.seed}, of " if search.order == "random" else ""
-        return walks + assumptions(self.question.bounds, scenario.name if scenario else None)
+        return walks + describe_bounds(self.problem.bounds, scenario.name if scenario else None)
 
-    def run(self, names: Sequence[str], tools: Tools) -> Ran:
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Check the named properties, in as few searches as the engine allows. Raises the errors of `model_check`."""
-        rans = [self._explore(names[i : i + MOST_OWN], tools) for i in range(0, len(names), MOST_OWN)]
-        outcomes = {name: outcome for ran in rans for name, outcome in ran.outcomes.items()}
-        stopped = next((ran.stopped for ran in rans if ran.stopped is not None), None)
-        seconds = sum(ran.seconds for ran in rans)
-        return Ran(rans[0].engine, outcomes, self.bound, seconds, stopped=stopped)
+        results = [
+            self._explore(names[i : i + MAX_PYTHON_PROPERTIES], context)
+            for i in range(0, len(names), MAX_PYTHON_PROPERTIES)
+        ]
+        outcomes = {name: outcome for result in results for name, outcome in result.outcomes.items()}
+        stopped = next((result.stopped for result in results if result.stopped is not None), None)
+        seconds = sum(result.seconds for result in results)
+        return TaskResult(results[0].engine, outcomes, self.bound, seconds, stopped=stopped)
 
-    def _explore(self, names: Sequence[str], tools: Tools) -> Ran:
-        calls, is_random = self.question.calls, self.question.search.order == "random"
+    def _explore(self, names: Sequence[str], context: TaskContext) -> TaskResult:
+        calls, is_random = self.problem.calls, self.problem.search.order == "random"
         properties = select_properties(names, calls.model, calls.loaded.name)
-        result = examine(replace(self.question, properties=properties), tools.show)
+        result = model_check(replace(self.problem, properties=properties), context.show_progress)
         engine = "walks" if is_random else result.engine
         interrupted = is_interrupt(result.stopped)
         stopped = result.stopped if interrupted or (not is_random and not result.complete) else None
-        return Ran(engine, self._outcomes(result), self.bound, result.seconds, stopped=stopped)
+        return TaskResult(engine, self._outcomes(result), self.bound, result.seconds, stopped=stopped)
 
     def _outcomes(self, result: Result) -> dict[str, Outcome]:
         return {
@@ -71,23 +74,25 @@ class Check:
                 p.trace_length,
                 explanation=p.witness.explanation if p.witness else p.note,
                 shortest=result.shortest,
-                trace=partial(self._trace, p.name, p.witness) if p.witness else None,
+                trace=partial(self._record_trace, p.name, p.witness) if p.witness else None,
             )
             for p in result.properties
         }
 
-    def _trace(self, name: str, witness: Witness) -> Trace:
-        from ..trace import record
+    def _record_trace(self, name: str, counterexample: Counterexample) -> Trace:
+        from ..trace import record_trace
 
-        q = self.question
-        return record(q.calls, q.bounds, witness.schedule, property=name, witness=witness, scenario=q.scenario)
+        q = self.problem
+        return record_trace(
+            q.calls, q.bounds, counterexample.schedule, property=name, witness=counterexample, scenario=q.scenario
+        )
 
 
 @dataclass(frozen=True)
-class Seek:
+class DirectedSearchTask:
     """`precede seek`: a guided random search. It can find violations, but cannot show that a property holds."""
 
-    question: Question
+    problem: Problem
     runs: int
     seed: int
     time_limit: float | None
@@ -95,29 +100,31 @@ class Seek:
     @property
     def key(self) -> object:
         """The identity of the task: the problem, the number of runs, the seed and the time limit."""
-        return "seek", key_of(self.question), self.runs, self.seed, self.time_limit
+        return "seek", problem_key(self.problem), self.runs, self.seed, self.time_limit
 
     @property
     def bound(self) -> str:
         """A description of the sampled runs."""
-        return f"{self.runs:,} directed runs, seed {self.seed}, of {assumptions(self.question.bounds)}"
+        return f"{self.runs:,} directed runs, seed {self.seed}, of {describe_bounds(self.problem.bounds)}"
 
-    def run(self, names: Sequence[str], tools: Tools) -> Ran:
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Search for violations of the named properties. The reported lengths are those after shrinking."""
-        from ..seeking.found import seek
+        from ..seeking.found import find_violations
 
-        loaded = self.question.calls.loaded
+        loaded = self.problem.calls.loaded
         properties = select_properties(names, loaded.model, loaded.name)
-        result = seek(loaded, self.question.bounds, properties, runs=self.runs, seed=self.seed,
-                      seconds=self.time_limit, on_text=tools.text)  # fmt: skip
+        result = find_violations(loaded, self.problem.bounds, properties, runs=self.runs, seed=self.seed,
+                      seconds=self.time_limit, on_text=context.show_text)  # fmt: skip
         outcomes = {name: Outcome("incomplete") for name in names}
         for name, found in result.violations.items():
             trace = found.trace
             explanation = trace.violation.explanation if trace.violation else ""
-            outcomes[name] = Outcome("violated", len(trace.steps), explanation=explanation, trace=partial(_same, trace))
-        stopped = result.sought.stopped if is_interrupt(result.sought.stopped) else None
-        return Ran("seek", outcomes, self.bound, result.sought.seconds, stopped=stopped)
+            outcomes[name] = Outcome(
+                "violated", len(trace.steps), explanation=explanation, trace=partial(_identity, trace)
+            )
+        stopped = result.statistics.stopped if is_interrupt(result.statistics.stopped) else None
+        return TaskResult("seek", outcomes, self.bound, result.statistics.seconds, stopped=stopped)
 
 
-def _same(trace: Trace) -> Trace:
+def _identity(trace: Trace) -> Trace:
     return trace

@@ -20,71 +20,71 @@ from typing import TYPE_CHECKING
 from precede import checker, models, proofs, tla
 
 from ..errors import EnvironmentProblem, UsageError
-from ..files import probe, read_bytes
+from ..files import read_bytes, require_writable
 from ..portable import user_cache
 from ..version import VERSION
-from .outcomes import Ran, as_text, ran_of
-from .tools import Task, Tools
+from .outcomes import TaskResult, deserialize_result, serialize_result
+from .tools import Task, TaskContext
 
 if TYPE_CHECKING:
     from ..trace import Trace
 
-HEAD = '{"format": "precede-kept-runs", "version": 1}'
-LARGEST_FILE = 2**28
+HEADER = '{"format": "precede-kept-runs", "version": 1}'
+MAX_FILE_BYTES = 2**28
 LIBRARIES = ("numpy", "numba", "z3-solver", "pyspark")
 SECRET_BYTES = 32
 
 
-class Kept:
+class ResultCache:
     """The task results in one append-only file, which is created if necessary.
 
     Raises UsageError if the file holds something else, and EnvironmentProblem if it cannot be read or written.
     """
 
     def __init__(self, path: Path) -> None:
-        probe(path, "--keep")
-        lines = read_bytes(path, "file of kept runs", LARGEST_FILE).split(b"\n") if path.exists() else []
-        if any(lines) and lines[0] != HEAD.encode():
+        require_writable(path, "--keep")
+        lines = read_bytes(path, "file of kept runs", MAX_FILE_BYTES).split(b"\n") if path.exists() else []
+        if any(lines) and lines[0] != HEADER.encode():
             raise UsageError(f"--keep {path}: this file holds something else; name a new one")
         self._path = path
-        self._secret = _secret()
-        self._sources = _digest_of_sources()
-        self._found: dict[str, list[tuple[list[str], str]]] = {}
-        for question, names, text in filter(None, map(self._opened, lines[1:])):
-            self._found.setdefault(question, []).append((names, text))
+        self._secret = _load_secret()
+        self._sources = _hash_sources()
+        self._entries: dict[str, list[tuple[list[str], str]]] = {}
+        for key, names, text in filter(None, map(self._parse_entry, lines[1:])):
+            self._entries.setdefault(key, []).append((names, text))
         if not any(lines):
-            self._append(HEAD)
+            self._append(HEADER)
         elif lines[-1]:  # the last command was killed while writing
             self._append("")
 
-    def ran(self, task: Task, names: Sequence[str], tools: Tools) -> Ran | None:
+    def get(self, task: Task, names: Sequence[str], context: TaskContext) -> TaskResult | None:
         """Return the cached result of a task if it covers all these property names; else None."""
-        for asked, text in reversed(self._found.get(self._question(task, tools), ())):
-            if set(names) <= set(asked):
-                return ran_of(text, lambda name: trace_of(task, name, tools))
+        for cached_names, text in reversed(self._entries.get(self._cache_key(task, context), ())):
+            if set(names) <= set(cached_names):
+                return deserialize_result(text, lambda name: recompute_trace(task, name, context))
         return None
 
-    def put(self, task: Task, names: Sequence[str], tools: Tools, ran: Ran) -> None:
+    def put(self, task: Task, names: Sequence[str], context: TaskContext, result: TaskResult) -> None:
         """Append the result of a task to the file immediately."""
-        text = json.dumps([self._question(task, tools), list(names), as_text(ran)])
-        self._append(json.dumps([text, self._signature(text)]))
+        text = json.dumps([self._cache_key(task, context), list(names), serialize_result(result)])
+        self._append(json.dumps([text, self._sign(text)]))
 
-    def _question(self, task: Task, tools: Tools) -> str:
-        text = repr((self._sources, task.key, tools.seeds))
+    def _cache_key(self, task: Task, context: TaskContext) -> str:
+        text = repr((self._sources, task.key, context.seeds))
         return hashlib.sha256(text.encode()).hexdigest()
 
-    def _opened(self, line: bytes) -> tuple[str, list[str], str] | None:
+    def _parse_entry(self, line: bytes) -> tuple[str, list[str], str] | None:
         """Parse a line into (key, names, serialised result). Return None unless its signature is valid."""
         try:
             text, signature = json.loads(line)
-            if not hmac.compare_digest(self._signature(text), signature):
+            if not hmac.compare_digest(self._sign(text), signature):
                 return None
-            question, names, ran = json.loads(text)
-            return question, names, ran
+            key, names, result = json.loads(text)
+            return key, names, result
         except (ValueError, TypeError, AttributeError, RecursionError):
             return None
 
-    def _signature(self, text: str) -> str:
+    def _sign(self, text: str) -> str:
         return hmac.new(self._secret, text.encode(), "sha256").hexdigest()
 
     def _append(self, line: str) -> None:
@@ -95,25 +95,25 @@ class Kept:
             raise EnvironmentProblem(f"--keep {self._path}: cannot be written: {error.strerror}") from None
 
 
-def trace_of(task: Task, name: str, tools: Tools) -> Trace:
+def recompute_trace(task: Task, name: str, context: TaskContext) -> Trace:
     """Run a task again to get the trace of one violation."""
-    trace = task.run((name,), tools).outcomes[name].trace
+    trace = task.run((name,), context).outcomes[name].trace
     assert trace is not None, f"{task.key}: {name} is no longer refuted"
     return trace()
 
 
-def _digest_of_sources() -> str:
+def _hash_sources() -> str:
     """Return a digest of everything that results depend on: precede's files, Python and the libraries."""
     total = hashlib.sha256(repr((VERSION, platform.python_version(), *map(version, LIBRARIES))).encode())
-    for room in (models, checker, proofs, tla):
-        root = Path(next(iter(room.__path__)))
+    for package in (models, checker, proofs, tla):
+        root = Path(next(iter(package.__path__)))
         for path in sorted(root.rglob("*")):
             if path.is_file() and "__pycache__" not in path.parts:
                 total.update(f"{path.relative_to(root)}\0{path.stat().st_size}\0".encode() + path.read_bytes())
     return total.hexdigest()
 
 
-def _secret() -> bytes:
+def _load_secret() -> bytes:
     """Return the user's signing secret, creating it on first use."""
     folder = user_cache()
     if folder is None:

@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ..stop_reason import Stopped, StopReason, reason_of
-from .rows import Expected
+from .rows import ExpectedOutcome
 
 if TYPE_CHECKING:
     from ..trace import Trace
@@ -31,7 +31,7 @@ class Outcome:
     shortest: bool = False
     trace: Callable[[], Trace] | None = None
 
-    def meets(self, expected: Expected) -> bool:
+    def matches(self, expected: ExpectedOutcome) -> bool:
         """Return whether this is the expected outcome. The length is compared only if the registry states one."""
         if (self.verdict, self.figure) != (expected.verdict, expected.figure):
             return False
@@ -40,11 +40,11 @@ class Outcome:
     @property
     def text(self) -> str:
         """The outcome in the registry's notation, such as "violated 6"."""
-        return Expected(self.verdict, self.steps, self.figure).text
+        return ExpectedOutcome(self.verdict, self.steps, self.figure).text
 
 
 @dataclass(frozen=True)
-class Ran:
+class TaskResult:
     """The result of one task: its outcomes by property name, with their bound and assumptions.
 
     `bound` is None if they hold for any number of processes; `stopped` is the reason if the task ended early.
@@ -58,22 +58,24 @@ class Ran:
     stopped: str | None = None
 
 
-def as_text(ran: Ran) -> str:
+def serialize_result(result: TaskResult) -> str:
     """Serialise a result as one line of JSON. For a trace it records only whether there is one."""
     outcomes = {
         name: [o.verdict, o.steps, o.figure, o.explanation, o.shortest, o.trace is not None]
-        for name, o in ran.outcomes.items()
+        for name, o in result.outcomes.items()
     }
-    reason = reason_of(ran.stopped) or StopReason.OTHER
-    whole = [ran.engine, outcomes, ran.bound, ran.seconds, ran.assumptions, ran.stopped, reason.value]
+    reason = reason_of(result.stopped) or StopReason.OTHER
+    whole = [result.engine, outcomes, result.bound, result.seconds, result.assumptions, result.stopped, reason.value]
     return json.dumps(whole, default=lambda number: number.item())  # for NumPy scalars
 
 
-def ran_of(text: str, trace_of: Callable[[str], Trace]) -> Ran:
+def deserialize_result(text: str, trace_of: Callable[[str], Trace]) -> TaskResult:
     """Invert `serialize_result`. `trace_of` recomputes a trace when it is needed."""
     engine, found, bound, seconds, assumptions, stopped, reason = json.loads(text)
     outcomes = {
         name: Outcome(verdict, steps, figure, explanation, shortest, partial(trace_of, name) if has_trace else None)
         for name, (verdict, steps, figure, explanation, shortest, has_trace) in found.items()
     }
-    return Ran(engine, outcomes, bound, seconds, tuple(assumptions), stopped and Stopped(stopped, StopReason(reason)))
+    return TaskResult(
+        engine, outcomes, bound, seconds, tuple(assumptions), stopped and Stopped(stopped, StopReason(reason))
+    )

@@ -11,51 +11,58 @@ from itertools import groupby
 
 from ..result import ReceiveEvent
 from ..trace import Trace, TraceStep
-from .findings import basis, escaped, rests_on, table, variant_text, verdict_text
-from .loading import QUESTION
-from .rows import Row
-from .showing import committed
-from .tools import TaskOf
+from .findings import (
+    describe_assumptions,
+    describe_method,
+    escape_markdown,
+    format_reading,
+    format_row_verdict,
+    markdown_table,
+)
+from .loading import AMBIGUITY_ID
+from .rows import RegistryRow
+from .showing import find_stored_trace
+from .tools import TaskParser
 
-WITNESSES = "checker/verdicts/witnesses"
-OF_2026 = ("HB-", "CY-", "IB-")
+COUNTEREXAMPLE_FOLDER = "checker/verdicts/witnesses"
+RECONSTRUCTED_PREFIXES = ("HB-", "CY-", "IB-")
 """Id prefixes of readings of unread papers, where "refuted" could be mistaken for a verdict on the paper."""
 
 
-def entry_of(row: Row) -> str:
+def anchor_id(row: RegistryRow) -> str:
     """Return the id under which a page lists the row: a claim's own id, or a reading's question (KS-2 for KS-2a)."""
-    question = QUESTION.match(row.id)
-    return question[0] if question else row.id
+    problem = AMBIGUITY_ID.match(row.id)
+    return problem[0] if problem else row.id
 
 
-def claims_table(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
+def claims_table(rows: Iterable[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
     """Yield a table of the claims, each with an anchor: theorems first, then lemmas, corollaries and propositions."""
     cells = (
-        [f'<a id="{row.id.lower()}"></a>{_statement(row, escaped(row.statement))}', _verdict(row, task_of)]
-        for row in sorted(rows, key=_rank) if row.is_claim
+        [f'<a id="{row.id.lower()}"></a>{_statement_cell(row, escape_markdown(row.statement))}', _verdict_cell(row, parse_task)]
+        for row in sorted(rows, key=_claim_sort_key) if row.is_claim
     )  # fmt: skip
-    yield from table(["claim and assumptions", "verdict and evidence"], cells)
+    yield from markdown_table(["claim and assumptions", "verdict and evidence"], cells)
 
 
-def readings_tables(rows: Iterable[Row], task_of: TaskOf) -> Iterator[str]:
+def readings_tables(rows: Iterable[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
     """Yield a heading and a table of readings for each question among `rows`, in numerical order."""
-    readings = sorted((row for row in rows if not row.is_claim), key=_question_number)
-    for id, group in groupby(readings, entry_of):
-        answers = list(group)
+    readings = sorted((row for row in rows if not row.is_claim), key=_reading_sort_key)
+    for id, group in groupby(readings, anchor_id):
+        variants = list(group)
         yield f"### {id}\n"
-        yield f"{escaped(answers[0].question or '')} `precede claims {id}`\n"
-        cells = ([_statement(row, variant_text(row)), _verdict(row, task_of)] for row in answers)
-        yield from table(["reading", "verdict and evidence"], cells)
+        yield f"{escape_markdown(variants[0].question or '')} `precede claims {id}`\n"
+        cells = ([_statement_cell(row, format_reading(row)), _verdict_cell(row, parse_task)] for row in variants)
+        yield from markdown_table(["reading", "verdict and evidence"], cells)
 
 
-def run_lines(trace: Trace, comments: Sequence[str]) -> Iterator[str]:
+def commented_steps(trace: Trace, comments: Sequence[str]) -> Iterator[str]:
     """Yield a run of sends and receipts as a numbered list, with one comment for each step."""
     for number, (step, comment) in enumerate(zip(trace.steps, comments, strict=True), 1):
-        yield f"{number}. *{_event(step, trace)}* {comment}".rstrip()
+        yield f"{number}. *{_describe_step(step, trace)}* {comment}".rstrip()
     yield ""
 
 
-def _event(step: TraceStep, trace: Trace) -> str:
+def _describe_step(step: TraceStep, trace: Trace) -> str:
     if isinstance(step.event, ReceiveEvent) and step.message is None:
         return f"Process {step.process} receives a signal from {step.event.sender}."
     assert step.message is not None and step.id is not None
@@ -67,39 +74,43 @@ def _event(step: TraceStep, trace: Trace) -> str:
     return f"Message {name} arrives at process {step.process}."
 
 
-def _verdict(row: Row, task_of: TaskOf) -> str:
-    verdict = verdict_text(row).replace("holds up to", "holds up to a bound")
-    if not row.is_claim and row.id.startswith(OF_2026):
+def _verdict_cell(row: RegistryRow, parse_task: TaskParser) -> str:
+    verdict = format_row_verdict(row).replace("holds up to", "holds up to a bound")
+    if not row.is_claim and row.id.startswith(RECONSTRUCTED_PREFIXES):
         verdict = verdict.replace("refuted", "fails in our reconstruction")
-    method = basis(row, task_of).removeprefix("simulation: ").replace("any number", "any number of processes")
+    method = (
+        describe_method(row, parse_task).removeprefix("simulation: ").replace("any number", "any number of processes")
+    )
     parts = [f"**{verdict}**", method]
-    if row.verdict == "refuted" and (trace := committed(row.id)):
+    if row.verdict == "refuted" and (trace := find_stored_trace(row.id)):
         files = {"picture": trace.with_suffix(".svg"), "scenario": trace.with_suffix(".txt"), "trace": trace}
-        links = [f"[{form}](TOP/{WITNESSES}/{file.name})" for form, file in files.items() if file.is_file()]
+        links = [f"[{form}](TOP/{COUNTEREXAMPLE_FOLDER}/{file.name})" for form, file in files.items() if file.is_file()]
         parts.append(", ".join(links))
     if row.is_claim:
         parts.append(f"`precede claims {row.id}`")
     return "<br>".join(parts)
 
 
-def _statement(row: Row, text: str) -> str:
+def _statement_cell(row: RegistryRow, text: str) -> str:
     """Format a cell with the id, the statement and its assumptions, and a collapsible explanation."""
-    assumed = re.sub(r"^(assumed|the source|our reading)", lambda word: word[0].capitalize(), rests_on(row))
+    assumed = re.sub(r"^(assumed|the source|our reading)", lambda word: word[0].capitalize(), describe_assumptions(row))
     cell = f"**{row.id}**<br>{text}"
     if assumed:
-        cell += f"<br>{escaped(assumed)}."
+        cell += f"<br>{escape_markdown(assumed)}."
     notes = {"": row.why, "Repair: ": row.restores, "Evidence: ": row.tried}
-    if folded := " ".join(f"{label}{escaped(note).removesuffix('.')}." for label, note in notes.items() if note):
+    if folded := " ".join(
+        f"{label}{escape_markdown(note).removesuffix('.')}." for label, note in notes.items() if note
+    ):
         cell += f"<details><summary>Explanation</summary>{folded}</details>"
     return cell
 
 
-def _rank(row: Row) -> tuple[int, int]:
+def _claim_sort_key(row: RegistryRow) -> tuple[int, int]:
     kinds = ("Theorem", "Lemma", "Corollary", "Proposition")
     found = re.match(rf"({'|'.join(kinds)}) (\d+)", row.statement)
     return (kinds.index(found[1]), int(found[2])) if found else (len(kinds), 0)
 
 
-def _question_number(row: Row) -> tuple[str, int]:
-    prefix, number = entry_of(row).split("-")
+def _reading_sort_key(row: RegistryRow) -> tuple[str, int]:
+    prefix, number = anchor_id(row).split("-")
     return prefix, int(number)

@@ -17,7 +17,7 @@ from typing import Any
 
 from ..errors import SpecificationError, UsageError
 from .loading import select_rows
-from .rows import Row
+from .rows import RegistryRow
 
 FOLDER = Path(__file__).with_name("papers")
 CITATION = re.compile(r"\[([-+?]?)((?:C-[A-Z]+-|[A-Z]+-\d)[\w-]*)\]")
@@ -75,7 +75,7 @@ class PaperText:
     reconstructed_from: str = ""
     proof: str = ""
 
-    def has(self, row: Row) -> bool:
+    def includes(self, row: RegistryRow) -> bool:
         """Return whether the row is a claim or a reading of this paper."""
         return row.id.removeprefix("C-").startswith(self.prefix)
 
@@ -90,17 +90,17 @@ class Overview:
     doubts: str
 
 
-def load_texts(rows: Sequence[Row]) -> Overview:
+def load_texts(rows: Sequence[RegistryRow]) -> Overview:
     """Load all prose. Raises SpecificationError unless it explains exactly the claims that `rows` call refuted."""
-    fields = _read("overview")
-    overview = Overview([_paper(name) for name in fields.pop("papers")], **fields)
+    fields = _read_toml("overview")
+    overview = Overview([_load_paper(name) for name in fields.pop("papers")], **fields)
     explained = {id for paper in overview.papers for refutation in paper.refutations for id in refutation.claims}
     if differing := explained ^ {row.id for row in rows if row.is_claim and row.verdict == "refuted"}:
         raise SpecificationError(f"papers/*.toml and the registry disagree on whether {min(differing)} is refuted")
     return overview
 
 
-def cited(rows: Sequence[Row], sign: str, id: str) -> Sequence[Row]:
+def resolve_citation(rows: Sequence[RegistryRow], sign: str, id: str) -> Sequence[RegistryRow]:
     """Return the cited rows. Raises SpecificationError if there is none, or if a verdict does not fit the sign."""
     try:
         found = [row for row in rows if sign and row.id == id] or select_rows(rows, [id])
@@ -112,12 +112,12 @@ def cited(rows: Sequence[Row], sign: str, id: str) -> Sequence[Row]:
     return found
 
 
-def _paper(name: str) -> PaperText:
-    fields = _read(name)
+def _load_paper(name: str) -> PaperText:
+    fields = _read_toml(name)
     refutations = [Refutation(**entry) for entry in fields.pop("refutation", ())]
     inquiries = [Inquiry(**entry) for entry in fields.pop("inquiry", ())]
     return PaperText(file=f"{name}.md", refutations=refutations, inquiries=inquiries, **fields)
 
 
-def _read(name: str) -> dict[str, Any]:
+def _read_toml(name: str) -> dict[str, Any]:
     return tomllib.loads((FOLDER / f"{name}.toml").read_text(encoding="utf-8"))

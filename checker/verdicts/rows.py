@@ -9,30 +9,32 @@ import re
 import shlex
 from dataclasses import dataclass, field
 
-ENGINES = ("check", "prove", "bounded", "compare", "behaviour", "minimal", "sizes", "seek", "tlc", "study")
+EVIDENCE_COMMANDS = ("check", "prove", "bounded", "compare", "behaviour", "minimal", "sizes", "seek", "tlc", "study")
 """The possible first words of an evidence command. All but `behaviour` are commands of precede."""
 
 ASPECTS = ("causal order", "delivery", "exactness", "false waits", "size bound")
 """The aspects on which a reading gets separate verdicts."""
 
-SENSES = {
+VERDICT_QUALIFIERS = {
     "wrong as stated": "false in the words of the paper and under its own assumptions; what is true instead is told",
     "depends on the reading": "the verdict is that of the reading most favourable to the authors; another one fails",
     "not reproduced": "we did not find it, with an algorithm or a load that we had to guess",
     "possible slip in our text": "false as our text prints it; the text around it says what is meant",
 }
-"""The qualifiers of a verdict (`Row.sense`), with their meanings."""
+"""The qualifiers of a verdict (`RegistryRow.sense`), with their meanings."""
 
-WORDS = (
+OUTCOME_WORDS = (
     "holds", "violated", "incomplete", "not applicable", "proved", "refuted", "open", "same", "differs", "failed",
 )  # fmt: skip
 """The possible outcomes of an engine, apart from a measured figure."""
 
-_EXPECTATION = re.compile(rf"(?P<verdict>{'|'.join(WORDS)})(?: (?P<steps>\d+))?|(?P<figure>\d+)|(?P<unknown>.*\?)")
+_EXPECTATION = re.compile(
+    rf"(?P<verdict>{'|'.join(OUTCOME_WORDS)})(?: (?P<steps>\d+))?|(?P<figure>\d+)|(?P<unknown>.*\?)"
+)
 
 
 @dataclass(frozen=True)
-class Expected:
+class ExpectedOutcome:
     """An expected outcome: a verdict with the counterexample's length, or a measured figure.
 
     `?` is a placeholder that matches no outcome.
@@ -50,16 +52,16 @@ class Expected:
         return self.verdict if self.steps is None else f"{self.verdict} {self.steps}"
 
 
-def parse_expected(text: str) -> Expected | None:
+def parse_expected(text: str) -> ExpectedOutcome | None:
     """Parse an expectation such as "violated 6"; return None if the string is not one."""
     found = _EXPECTATION.fullmatch(text)
     if found is None:
         return None
     if found["unknown"]:
-        return Expected("?")
+        return ExpectedOutcome("?")
     if found["figure"]:
-        return Expected("measured", figure=int(found["figure"]))
-    return Expected(found["verdict"], int(found["steps"]) if found["steps"] else None)
+        return ExpectedOutcome("measured", figure=int(found["figure"]))
+    return ExpectedOutcome(found["verdict"], int(found["steps"]) if found["steps"] else None)
 
 
 @dataclass(frozen=True)
@@ -72,7 +74,7 @@ class Evidence:
     """
 
     run: str
-    expect: dict[str, Expected]
+    expect: dict[str, ExpectedOutcome]
     quick: bool = False
     repair: bool = False
     other_reading: bool = False
@@ -113,7 +115,7 @@ class Evidence:
 
 
 @dataclass(frozen=True)
-class Row:
+class RegistryRow:
     """A claim (its id starts with C-) or a reading (such as KS-3a), with its evidence.
 
     `about` is its model, and `compares` any further models that it concerns. `verdict` is the expected verdict, and

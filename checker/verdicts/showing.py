@@ -4,37 +4,37 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ..diagram import draw
+from ..diagram import draw_diagram
 from ..files import write_text
-from ..seeking.scenario_text import scenario_of
+from ..seeking.scenario_text import format_scenario
 from ..trace import Trace, write_trace
-from .deciding import Decided
+from .deciding import DecidedRow
 
 FOLDER = Path(__file__).parent / "witnesses"
 """The folder of the counterexamples that ship with precede."""
 
 
-def committed(id: str) -> Path | None:
+def find_stored_trace(id: str) -> Path | None:
     """Return the path of the shipped trace for the row `id`; None if there is none."""
     file = FOLDER / f"{id}.json"
     return file if file.is_file() else None
 
 
-def witness_of(found: Decided) -> Trace | None:
+def counterexample_trace(decided: DecidedRow) -> Trace | None:
     """Execute and record the counterexample of a row; return None if no run refutes it."""
-    shown = found.refuting
-    if found.verdict != "refuted" or shown is None or shown[2].trace is None:
+    refutation = decided.refuting
+    if decided.verdict != "refuted" or refutation is None or refutation[2].trace is None:
         return None
-    return shown[2].trace()
+    return refutation[2].trace()
 
 
-def write_witness(found: Decided, folder: Path) -> Path | None:
+def write_counterexample(decided: DecidedRow, folder: Path) -> Path | None:
     """Write ID.json, ID.txt and ID.svg for a refuted row, and return the first; None if it has no counterexample."""
-    trace = witness_of(found)
+    trace = counterexample_trace(decided)
     if trace is None:
         return None
-    file = folder / f"{found.row.id}.json"
+    file = folder / f"{decided.row.id}.json"
     write_trace(trace, file)
-    write_text(file.with_suffix(".txt"), scenario_of(trace))
-    write_text(file.with_suffix(".svg"), draw(trace))
+    write_text(file.with_suffix(".txt"), format_scenario(trace))
+    write_text(file.with_suffix(".svg"), draw_diagram(trace))
     return file

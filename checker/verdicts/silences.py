@@ -6,35 +6,35 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from math import inf
 
-from ..question import Question
-from ..report import assumptions
-from .exploring import key_of
-from .outcomes import Outcome, Ran
-from .tools import Tools
+from ..question import Problem
+from ..report import describe_bounds
+from .exploring import problem_key
+from .outcomes import Outcome, TaskResult
+from .tools import TaskContext
 
 
 @dataclass(frozen=True)
-class Silences:
+class StarvationTask:
     """`precede check --silence`: measures how long a sender can starve while the others send up to `later` messages."""
 
-    question: Question
+    problem: Problem
     later: int
 
     @property
     def key(self) -> object:
         """The identity of the task: the problem and the number of later sends."""
-        return "silence", key_of(self.question), self.later
+        return "silence", problem_key(self.problem), self.later
 
     @property
     def bound(self) -> str:
         """A description of the measured runs."""
-        return f"{assumptions(self.question.bounds)}; then up to {self.later} sends during the silence"
+        return f"{describe_bounds(self.problem.bounds)}; then up to {self.later} sends during the silence"
 
-    def run(self, names: Sequence[str], tools: Tools) -> Ran:
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Measure. The outcomes are "silence ends", "others cannot prolong it" and "rounds with K sends" for each K."""
-        from ..analyses.silence import measure_silence
+        from ..analyses.silence import measure_starvation
 
-        found = measure_silence(self.question.calls, self.later, on_progress=tools.show)
+        found = measure_starvation(self.problem.calls, self.later, on_progress=context.show_progress)
         outcomes = {
             "silence ends": Outcome("violated" if found.is_endless else "holds"),
             "others cannot prolong it": Outcome("violated" if found.grows else "holds"),
@@ -44,4 +44,4 @@ class Silences:
             outcomes[f"rounds with {sends} sends"] = measured
         if found.stopped:
             outcomes = dict.fromkeys(outcomes, Outcome("incomplete"))
-        return Ran("silence", outcomes, self.bound, found.seconds, stopped=found.stopped)
+        return TaskResult("silence", outcomes, self.bound, found.seconds, stopped=found.stopped)

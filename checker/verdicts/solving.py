@@ -1,4 +1,4 @@
-"""Tasks that produce evidence with Z3 (`prove`, `bounded`, `minimal`), TLC (`tlc --all`) or simulation (`study`)."""
+"""Tasks that produce evidence with Z3 (`prove`, `bounded`, `check_minimality`), TLC (`tlc --all`) or simulation (`study`)."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..errors import EnvironmentProblem, UsageError
-from ..question import Question
-from ..report import assumptions
-from ..result import Witness
-from .exploring import key_of
-from .outcomes import Outcome, Ran
-from .tools import Tools, short_java
+from ..question import Problem
+from ..report import describe_bounds
+from ..result import Counterexample
+from .exploring import problem_key
+from .outcomes import Outcome, TaskResult
+from .tools import TaskContext, fast_java_startup
 
 if TYPE_CHECKING:
     from precede.proofs.proving import Prover
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ..bounds import Bounds
     from ..calls import ModelCalls
     from ..symbolic.bounded import BoundedResult
-    from ..tlc.manifest import ListedRun
+    from ..tlc.manifest import ManifestEntry
     from ..trace import Trace
 
 
@@ -38,20 +38,20 @@ def require_claims(ids: tuple[str, ...]) -> None:
         raise UsageError(f"{unknown.args[0]} is not among the claims of `precede prove`") from None
 
 
-def prover_of(tools: Tools) -> Prover:
+def get_shared_prover(context: TaskContext) -> Prover:
     """Return the session's prover, which proves shared lemmas only once."""
-    from precede.proofs.conditions import SECONDS
+    from precede.proofs.conditions import TIMEOUT_SECONDS
     from precede.proofs.proving import Prover
 
     # Z3's limit is in wall time, so allow enough that a busy machine does not change a verdict.
-    prover: Prover = tools.kept.setdefault(
-        "prover", Prover(range(tools.seeds), seconds=4 * SECONDS, on_condition=tools.text)
+    prover: Prover = context.caches.setdefault(
+        "prover", Prover(range(context.seeds), seconds=4 * TIMEOUT_SECONDS, on_condition=context.show_text)
     )
     return prover
 
 
 @dataclass(frozen=True)
-class Prove:
+class ProveTask:
     """`precede prove`: proves or refutes claims for any number of processes and messages."""
 
     ids: tuple[str, ...]
@@ -65,22 +65,22 @@ class Prove:
     def bound(self) -> None:
         """None, because a proof has no bound."""
 
-    def run(self, names: Sequence[str], tools: Tools) -> Ran:
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Prove or refute the claims. Lemmas that they share are proved once in a session."""
-        from precede.proofs.catalog import ON_PAPER, by_id
+        from precede.proofs.catalog import NOT_MECHANISED, by_id
 
         started = time.perf_counter()
-        prover, outcomes, assumed = prover_of(tools), {}, []
+        prover, outcomes, assumed = get_shared_prover(context), {}, []
         for name, claim in zip(self.ids, by_id(self.ids), strict=True):
             proof = prover.prove(claim)
             outcomes[name] = Outcome(proof.verdict, explanation="; ".join(proof.unproved[:3]) or claim.repaired)
-            assumed += [*claim.assumptions, *(f"on paper: {ON_PAPER[name]}" for name in claim.on_paper)]
+            assumed += [*claim.assumptions, *(f"on paper: {NOT_MECHANISED[name]}" for name in claim.on_paper)]
         seconds = time.perf_counter() - started
-        return Ran("Z3", outcomes, self.bound, seconds, assumptions=tuple(dict.fromkeys(assumed)))
+        return TaskResult("Z3", outcomes, self.bound, seconds, assumptions=tuple(dict.fromkeys(assumed)))
 
 
 @dataclass(frozen=True)
-class BoundedRuns:
+class BmcTask:
     """`precede bounded`: bounded model checking with Z3, which finds a shortest violation within `steps` steps."""
 
     calls: ModelCalls
@@ -92,42 +92,42 @@ class BoundedRuns:
     @property
     def key(self) -> object:
         """The identity of the task: the model, its readings and the bounds."""
-        return "bounded", key_of(Question(self.calls, self.bounds, ())), self.steps, self.sends
+        return "bounded", problem_key(Problem(self.calls, self.bounds, ())), self.steps, self.sends
 
     @property
     def bound(self) -> str:
         """A description of the encoded runs."""
-        return f"runs of at most {self.steps} steps of {assumptions(self.bounds)}"
+        return f"runs of at most {self.steps} steps of {describe_bounds(self.bounds)}"
 
-    def run(self, names: Sequence[str], tools: Tools) -> Ran:
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Search for violations of the named properties, at increasing depth."""
-        from ..symbolic.bounded_search import search_steps
+        from ..symbolic.bounded_search import check_bounded
 
-        question = Question(self.calls, self.bounds, tuple(names))
-        result = search_steps(question, self.steps, self.sends, self.time_limit, tools.text)
-        return Ran("Z3", self._outcomes(result), self.bound, result.seconds, stopped=result.stopped)
+        problem = Problem(self.calls, self.bounds, tuple(names))
+        result = check_bounded(problem, self.steps, self.sends, self.time_limit, context.show_text)
+        return TaskResult("Z3", self._outcomes(result), self.bound, result.seconds, stopped=result.stopped)
 
     def _outcomes(self, result: BoundedResult) -> dict[str, Outcome]:
         found = {}
         for one in result.findings:
-            witness = result.witnesses.get(one.name)
+            counterexample = result.witnesses.get(one.name)
             found[one.name] = Outcome(
                 result.verdict_on(one),
                 one.steps if one.is_violated else None,
-                explanation=witness.explanation if witness else "",
+                explanation=counterexample.explanation if counterexample else "",
                 shortest=True,
-                trace=partial(self._trace, one.name, witness) if witness else None,
+                trace=partial(self._record_trace, one.name, counterexample) if counterexample else None,
             )
         return found
 
-    def _trace(self, name: str, witness: Witness) -> Trace:
-        from ..symbolic.bounded import trace_of
+    def _record_trace(self, name: str, counterexample: Counterexample) -> Trace:
+        from ..symbolic.bounded import record_schedule
 
-        return trace_of(self.calls, self.bounds, name, witness)
+        return record_schedule(self.calls, self.bounds, name, counterexample)
 
 
 @dataclass(frozen=True)
-class SmallestSets:
+class MinimalityTask:
     """`precede minimal`: finds the smallest sets of facts that ensure causal order. Its one outcome is "minimal"."""
 
     calls: ModelCalls
@@ -139,30 +139,30 @@ class SmallestSets:
     @property
     def key(self) -> object:
         """The identity of the task: the model, its readings, the bounds and the sample."""
-        return "minimal", key_of(Question(self.calls, self.bounds, ())), self.more, self.sample, self.seed
+        return "minimal", problem_key(Problem(self.calls, self.bounds, ())), self.more, self.sample, self.seed
 
     @property
     def bound(self) -> str:
         """A description of the runs whose states and copies are examined."""
         sample = f"{self.sample:,} pasts, drawn at random, of " if self.sample else ""
-        return sample + assumptions(self.bounds)
+        return sample + describe_bounds(self.bounds)
 
-    def run(self, names: Sequence[str], tools: Tools) -> Ran:
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Compute the smallest sets, and compare them with the facts that the model keeps."""
-        from ..symbolic.minimal import minimal
+        from ..symbolic.minimal import check_minimality
 
         started = time.perf_counter()
-        found = minimal(self.calls, self.bounds, more=self.more, sample=self.sample, seed=self.seed, time_limit=None,
-                        on_progress=tools.show, on_text=tools.text)  # fmt: skip
+        found = check_minimality(self.calls, self.bounds, more=self.more, sample=self.sample, seed=self.seed, time_limit=None,
+                        on_progress=context.show_progress, on_text=context.show_text)  # fmt: skip
         document = found.as_json()
-        whole = document["verdict"] if document["complete"] or document["verdict"] == "violated" else "incomplete"
+        verdict = document["verdict"] if document["complete"] or document["verdict"] == "violated" else "incomplete"
         text = "; ".join(document[k]["explanation"] for k in ("missing", "redundant") if document[k]["explanation"])
-        outcome = Outcome(whole, explanation=text)
-        return Ran("Z3", {"minimal": outcome}, self.bound, time.perf_counter() - started, stopped=found.stopped)
+        outcome = Outcome(verdict, explanation=text)
+        return TaskResult("Z3", {"minimal": outcome}, self.bound, time.perf_counter() - started, stopped=found.stopped)
 
 
 @dataclass(frozen=True)
-class Tlc:
+class TlcTask:
     """`precede tlc --all RUN`: runs TLC on one configuration of tla/manifest.toml."""
 
     name: str
@@ -175,27 +175,29 @@ class Tlc:
     @property
     def bound(self) -> str:
         """A description of the configuration's bounds."""
-        return assumptions(self.listed().bounds)
+        return describe_bounds(self.manifest_entry().bounds)
 
-    def listed(self) -> ListedRun:
+    def manifest_entry(self) -> ManifestEntry:
         """Return the configuration from the manifest. Raises UsageError if none has this name."""
-        from ..tlc.manifest import manifest
+        from ..tlc.manifest import read_manifest
 
-        run = next((run for run in manifest() if run.name.lower() == self.name.lower()), None)
+        run = next((run for run in read_manifest() if run.name.lower() == self.name.lower()), None)
         if run is None:
             raise UsageError(f"tlc --all {self.name}: no such run in tla/manifest.toml")
         return run
 
-    def run(self, names: Sequence[str], tools: Tools) -> Ran:
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Run TLC. All outcomes are incomplete without Java, or if TLC, precede and the manifest disagree."""
-        from ..analyses.tlc_runs import carry_out
+        from ..analyses.tlc_runs import run_entry
 
-        run, started = self.listed(), time.perf_counter()
+        run, started = self.manifest_entry(), time.perf_counter()
         try:
-            with short_java():
-                found = carry_out(run, on_progress=tools.show)
+            with fast_java_startup():
+                found = run_entry(run, on_progress=context.show_progress)
         except EnvironmentProblem as problem:
-            return Ran("TLC", {name: Outcome("incomplete") for name in names}, self.bound, 0.0, stopped=str(problem))
+            return TaskResult(
+                "TLC", {name: Outcome("incomplete") for name in names}, self.bound, 0.0, stopped=str(problem)
+            )
         tlc, outcomes = found.tlc, {}
         for name in (*run.properties, *run.temporal):
             decided = tlc.verdict != "violated" or tlc.violated_property == name
@@ -203,11 +205,11 @@ class Tlc:
             steps = tlc.trace_length if verdict == "violated" else None
             outcomes[name] = Outcome(verdict, steps, explanation="; ".join(found.differences), shortest=True)
         stopped = "; ".join(found.differences) or tlc.stopped
-        return Ran("TLC", outcomes, self.bound, time.perf_counter() - started, stopped=stopped)
+        return TaskResult("TLC", outcomes, self.bound, time.perf_counter() - started, stopped=stopped)
 
 
 @dataclass(frozen=True)
-class Study:
+class StudyTask:
     """`precede study NAME`: simulates a paper's base experiment on Spark, and evaluates the paper's claims on it."""
 
     name: str
@@ -224,22 +226,24 @@ class Study:
         """A description of the size of the simulation."""
         return f"simulation at {self.scale:g} of the paper's size, {self.seeds} seeds"
 
-    def run(self, names: Sequence[str], tools: Tools) -> Ran:
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Simulate in a temporary folder, and evaluate the claims."""
-        from ..pipeline.study.claims import judged
+        from ..pipeline.study.claims import evaluate_claims
         from ..pipeline.study.job import run_points
         from ..pipeline.study.keeping import load_rows, open_study
-        from ..pipeline.study.studies import Settings
+        from ..pipeline.study.studies import StudySettings
 
         started = time.perf_counter()
-        with tempfile.TemporaryDirectory() as folder, short_java():
+        with tempfile.TemporaryDirectory() as folder, fast_java_startup():
             out = Path(folder) / "study"
-            points = [p for p in open_study(out, Settings(self.name, self.scale, self.seeds)) if p.group == "base"]
-            run_points(points, out, "local[*]", 2**31, lambda done, all, _: tools.text(f"{done} of {all} points"))
+            points = [p for p in open_study(out, StudySettings(self.name, self.scale, self.seeds)) if p.group == "base"]
+            run_points(
+                points, out, "local[*]", 2**31, lambda done, all, _: context.show_text(f"{done} of {all} points")
+            )
             _, rows, _ = load_rows(out)
             missing = len(points) - len(rows)
-            found = {j.claim: j for j in judged(rows)}
+            found = {j.claim: j for j in evaluate_claims(rows)}
         words = {"holds": "holds", "fails": "violated"}
         outcomes = {id: Outcome(words.get(j.verdict, "incomplete"), explanation=j.figures) for id, j in found.items()}
         stopped = f"{missing} points are missing" if missing else None
-        return Ran("simulation", outcomes, self.bound, time.perf_counter() - started, stopped=stopped)
+        return TaskResult("simulation", outcomes, self.bound, time.perf_counter() - started, stopped=stopped)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from precede.models.catalog import CATALOG
 
-from .rows import Row
+from .rows import RegistryRow
 
 
 class Paper(NamedTuple):
@@ -50,33 +50,33 @@ SECOND_HAND = {
 """Our source for an algorithm whose paper we did not read, by the prefix of the model's `status`."""
 
 
-def paper_of(row: Row) -> Paper | None:
+def paper_of(row: RegistryRow) -> Paper | None:
     """Return the paper that makes the claim; None if we did not read it, or if the row is a reading."""
     return next((paper for prefix, paper in PAPERS.items() if row.id.startswith(prefix)), None)
 
 
-def read_for(row: Row) -> str:
+def describe_sources(row: RegistryRow) -> str:
     """Describe what we read for a claim: its paper, and our sources for the other algorithms that it is about."""
     paper = paper_of(row)
-    return "; ".join(text for text in (paper.read if paper else "", second_hand(row)) if text)
+    return "; ".join(text for text in (paper.read if paper else "", describe_second_hand_sources(row)) if text)
 
 
-def second_hand(row: Row) -> str:
+def describe_second_hand_sources(row: RegistryRow) -> str:
     """Describe our sources for the row's algorithms whose papers we did not read; "" if there are none."""
-    texts = {name: _text(_status(name)) for name in (row.about, *row.compares)}
+    texts = {name: _describe_status(_model_status(name)) for name in (row.about, *row.compares)}
     return "; ".join(f"{name} {text}" for name, text in texts.items() if text)
 
 
-def _text(status: str) -> str:
+def _describe_status(status: str) -> str:
     return next((text for kind, text in SECOND_HAND.items() if status.startswith(kind)), "")
 
 
-def assumed_by_paper(row: Row) -> str:
+def assumed_by_paper(row: RegistryRow) -> str:
     """Return the assumptions of the row's algorithm, according to its source."""
     return CATALOG[row.about.partition("@")[0]].assumes
 
 
-def is_second_hand(row: Row) -> bool:
+def is_second_hand(row: RegistryRow) -> bool:
     """Return whether a failure may be our fault: we did not read the paper, or reconstructed an algorithm of the row.
 
     A reading of our own reconstruction claims nothing about a paper, so it can be refuted.
@@ -87,8 +87,8 @@ def is_second_hand(row: Row) -> bool:
 
 
 def _is_reconstructed(name: str) -> bool:
-    return _status(name).startswith("reconstructed")
+    return _model_status(name).startswith("reconstructed")
 
 
-def _status(name: str) -> str:
+def _model_status(name: str) -> str:
     return CATALOG[name.partition("@")[0]].status

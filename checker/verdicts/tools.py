@@ -9,30 +9,30 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from ..progress import Progress, progress_text
-from .outcomes import Ran
-from .rows import Evidence, Row
+from ..progress import Progress, format_progress
+from .outcomes import TaskResult
+from .rows import Evidence, RegistryRow
 
-SEEDS = 3
+DEFAULT_Z3_SEEDS = 3
 """The number of Z3 seeds that must agree, as in `precede prove`."""
 
 
 @dataclass
-class Tools:
+class TaskContext:
     """State shared by all tasks of a session: `on_text` shows a progress line, and `caches` serves the engines."""
 
     on_text: Callable[[str], None] = lambda text: None
-    seeds: int = SEEDS
-    doing: str = ""
-    kept: dict[str, Any] = field(default_factory=dict)
+    seeds: int = DEFAULT_Z3_SEEDS
+    current_task: str = ""
+    caches: dict[str, Any] = field(default_factory=dict)
 
-    def show(self, progress: Progress) -> None:
+    def show_progress(self, progress: Progress) -> None:
         """Show the progress of an exploration."""
-        self.text(progress_text(progress))
+        self.show_text(format_progress(progress))
 
-    def text(self, text: str) -> None:
+    def show_text(self, text: str) -> None:
         """Show a line of progress."""
-        self.on_text(f"{self.doing}: {text}")
+        self.on_text(f"{self.current_task}: {text}")
 
 
 class Task(Protocol):
@@ -46,16 +46,16 @@ class Task(Protocol):
     def bound(self) -> str | None:
         """A description of the runs that its outcomes cover; None for any number of processes and messages."""
 
-    def run(self, names: Sequence[str], tools: Tools) -> Ran:
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Execute the task, and return an outcome for each of the property `names`."""
 
 
-TaskOf = Callable[[Row, Evidence], Task]
+TaskParser = Callable[[RegistryRow, Evidence], Task]
 """Turns the command line of a piece of evidence into a task. The commands own the parsers (`cli.evidence`)."""
 
 
 @contextmanager
-def short_java() -> Iterator[None]:
+def fast_java_startup() -> Iterator[None]:
     """Start Java with its quick JIT compiler only, unless the user has set options. This halves a short TLC run."""
     name = "JDK_JAVA_OPTIONS"
     is_ours = name not in os.environ

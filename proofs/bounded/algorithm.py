@@ -54,7 +54,7 @@ Emitted = Mapping[int, tuple[Bit, Bits]]
 
 
 @dataclass(frozen=True)
-class After:
+class StepResult:
     """The result of a step: the new state, the contents of the copies by destination, and the signals sent."""
 
     state: Bits
@@ -101,15 +101,15 @@ class Algorithm:
         """Return the initial state of a process."""
         return {}
 
-    def send(self, messages: Messages, event: Event, before: Bits) -> After:
+    def send(self, messages: Messages, event: Event, before: Bits) -> StepResult:
         """Encode the step that sends a message."""
         raise NotImplementedError
 
-    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
+    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the step that delivers a message."""
         raise NotImplementedError
 
-    def receive_signal(self, messages: Messages, event: Event, before: Bits, signal: Bits) -> After:
+    def receive_signal(self, messages: Messages, event: Event, before: Bits, signal: Bits) -> StepResult:
         """Encode the step that receives a signal."""
         raise NotImplementedError
 

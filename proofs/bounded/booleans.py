@@ -22,15 +22,15 @@ Count = tuple[Bit, ...]
 
 def conj(bits: Iterable[Bit]) -> Bit:
     """Return the conjunction."""
-    return _joined(bits, False, z3core.Z3_mk_and)
+    return _fold(bits, False, z3core.Z3_mk_and)
 
 
 def disj(bits: Iterable[Bit]) -> Bit:
     """Return the disjunction."""
-    return _joined(bits, True, z3core.Z3_mk_or)
+    return _fold(bits, True, z3core.Z3_mk_or)
 
 
-def _joined(bits: Iterable[Bit], decisive: bool, join: Any) -> Bit:
+def _fold(bits: Iterable[Bit], decisive: bool, join: Any) -> Bit:
     unknown = []
     for bit in bits:
         if bit is decisive:
@@ -41,10 +41,10 @@ def _joined(bits: Iterable[Bit], decisive: bool, join: Any) -> Bit:
         return not decisive
     if len(unknown) == 1:
         return unknown[0]
-    return _formula(join, len(unknown), (z3.Ast * len(unknown))(*(bit.ast for bit in unknown)))
+    return _make_unchecked(join, len(unknown), (z3.Ast * len(unknown))(*(bit.ast for bit in unknown)))
 
 
-def _formula(make: Any, *arguments: Any) -> Bit:
+def _make_unchecked(make: Any, *arguments: Any) -> Bit:
     """Build a formula through Z3's C API, skipping the Python sort checks, which take most of the time."""
     context = z3.main_ctx()
     return z3.BoolRef(make(context.ref(), *arguments), context)
@@ -62,10 +62,10 @@ def either(left: Bit, right: Bit) -> Bit:
 
 def neg(bit: Bit) -> Bit:
     """Return the negation."""
-    return not bit if isinstance(bit, bool) else _formula(z3core.Z3_mk_not, bit.ast)
+    return not bit if isinstance(bit, bool) else _make_unchecked(z3core.Z3_mk_not, bit.ast)
 
 
-def but(left: Bit, right: Bit) -> Bit:
+def and_not(left: Bit, right: Bit) -> Bit:
     """Return `left and not right`."""
     return both(left, neg(right))
 
@@ -75,34 +75,34 @@ def implies(left: Bit, right: Bit) -> Bit:
     return either(neg(left), right)
 
 
-def same(left: Bit, right: Bit) -> Bit:
+def iff(left: Bit, right: Bit) -> Bit:
     """Return the equivalence of `left` and `right`."""
     if isinstance(left, bool):
         return right if left else neg(right)
     if isinstance(right, bool):
         return left if right else neg(left)
-    return _formula(z3core.Z3_mk_eq, left.ast, right.ast)
+    return _make_unchecked(z3core.Z3_mk_eq, left.ast, right.ast)
 
 
-def chosen(condition: Bit, yes: Bit, no: Bit) -> Bit:
+def ite(condition: Bit, yes: Bit, no: Bit) -> Bit:
     """Return `yes if condition else no`."""
     if isinstance(condition, bool):
         return yes if condition else no
     if yes is no or (not isinstance(yes, bool) and not isinstance(no, bool) and yes.eq(no)):
         return yes
     if isinstance(yes, bool):
-        return either(condition, no) if yes else but(no, condition)
+        return either(condition, no) if yes else and_not(no, condition)
     if isinstance(no, bool):
         return implies(condition, yes) if no else both(condition, yes)
-    return _formula(z3core.Z3_mk_ite, condition.ast, yes.ast, no.ast)
+    return _make_unchecked(z3core.Z3_mk_ite, condition.ast, yes.ast, no.ast)
 
 
-def chosen_bits(condition: Bit, yes: Bits, no: Bits) -> dict[Hashable, Bit]:
+def ite_bits(condition: Bit, yes: Bits, no: Bits) -> dict[Hashable, Bit]:
     """Apply `ite` to each name in `yes` or `no`."""
-    return {name: chosen(condition, yes.get(name, False), no.get(name, False)) for name in {**yes, **no}}
+    return {name: ite(condition, yes.get(name, False), no.get(name, False)) for name in {**yes, **no}}
 
 
-def selected(cases: Iterable[tuple[Bit, Bits]]) -> dict[Hashable, Bit]:
+def select_case(cases: Iterable[tuple[Bit, Bits]]) -> dict[Hashable, Bit]:
     """Return the values of the case whose condition holds. The conditions must exclude each other."""
     parts: dict[Hashable, list[Bit]] = {}
     for condition, bits in cases:
@@ -123,7 +123,7 @@ def at_most_one(bits: Iterable[Bit]) -> list[Bit]:
     return [neg(both(a, b)) for i, a in enumerate(bits) for b in bits[:i]]
 
 
-def count(bits: Bits, *name: Hashable) -> Count:
+def load_count(bits: Bits, *name: Hashable) -> Count:
     """Return the unary number stored under `name`."""
     found: list[Bit] = []
     while (*name, len(found) + 1) in bits:
@@ -131,7 +131,7 @@ def count(bits: Bits, *name: Hashable) -> Count:
     return tuple(found)
 
 
-def stored(number: Count, *name: Hashable) -> dict[Hashable, Bit]:
+def store_count(number: Count, *name: Hashable) -> dict[Hashable, Bit]:
     """Return the bits of a unary number, keyed under `name`."""
     return {(*name, n): bit for n, bit in enumerate(number, 1)}
 
@@ -150,12 +150,12 @@ def at_least(number: Count, n: int) -> Bit:
     return True if n <= 0 else number[n - 1] if n <= len(number) else False
 
 
-def largest(left: Count, right: Count) -> Count:
+def max_count(left: Count, right: Count) -> Count:
     """Return the maximum of two unary numbers."""
     return tuple(either(at_least(left, n), at_least(right, n)) for n in range(1, max(len(left), len(right)) + 1))
 
 
-def limited(number: Count, condition: Bit) -> Count:
+def or_zero(number: Count, condition: Bit) -> Count:
     """Return the number if the condition holds, and 0 otherwise."""
     return tuple(both(condition, bit) for bit in number)
 
@@ -165,7 +165,7 @@ def is_at_most(left: Count, right: Count) -> Bit:
     return conj(implies(bit, at_least(right, n)) for n, bit in enumerate(left, 1))
 
 
-def total(left: Count, right: Count) -> Count:
+def add(left: Count, right: Count) -> Count:
     """Return the sum of two unary numbers."""
     most = len(left) + len(right)
     return tuple(
@@ -173,7 +173,7 @@ def total(left: Count, right: Count) -> Count:
     )
 
 
-def difference(left: Count, right: Count) -> Count:
+def subtract(left: Count, right: Count) -> Count:
     """Return left - right. Requires right <= left."""
     return tuple(
         conj(implies(at_least(right, j), at_least(left, n + j)) for j in range(len(right) + 1))
@@ -181,7 +181,7 @@ def difference(left: Count, right: Count) -> Count:
     )
 
 
-def how_many(bits: Iterable[Bit]) -> Count:
+def count_true(bits: Iterable[Bit]) -> Count:
     """Return the number of true bits, in unary."""
     number: Count = ()
     for bit in bits:

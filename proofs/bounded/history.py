@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 
-from .booleans import Bit, Bits, both, but, conj, disj, either, implies, neg, selected
-from .parts import Copy, Taken
+from .booleans import Bit, Bits, and_not, both, conj, disj, either, implies, neg, select_case
+from .parts import Copy, SymbolicStep
 from .unrolling import Unrolling
 
 
@@ -20,15 +20,15 @@ class History:
         self.pasts: dict[int, Bits] = {p: {} for p in runs.processes}
         self.before_send: dict[int, Bits] = {}
         """For each step, the past of the acting process just before it."""
-        self._behind: dict[int, dict[int, Bit]] = {}
-        self._must: dict[int, dict[int, Bit]] = {}
+        self._ancestors: dict[int, dict[int, Bit]] = {}
+        self._predecessors: dict[int, dict[int, Bit]] = {}
         self.too_early: Bit = False
         """Whether the last step delivers a message before one that must precede it there."""
 
     def must_precede(self, slot: int, other: int) -> Bit:
         """Return whether message `other` must be delivered before message `slot`."""
         if self.runs.algorithm.semantic:
-            return self._must[slot].get(other, False)
+            return self._predecessors[slot].get(other, False)
         return self.before_send[slot].get(("sent", other), False)
 
     def is_due(self, copy: Copy) -> Bit:
@@ -39,44 +39,46 @@ class History:
             if older.to == copy.to and older.slot < copy.slot and not older.is_signal
         )
 
-    def see(self, taken: Taken) -> None:
+    def record_step(self, taken: SymbolicStep) -> None:
         """Update the pasts for one more step."""
         runs, number = self.runs, len(self.runs.steps) + 1
         copies = [copy for copy in runs.copies if not copy.is_signal]
         self.too_early = disj(
-            but(both(taken.receives[copy.slot], taken.at[copy.to]), self.is_due(copy)) for copy in copies
+            and_not(both(taken.receives[copy.slot], taken.at[copy.to]), self.is_due(copy)) for copy in copies
         )
-        before = runs.named("past", selected((taken.at[p], self.pasts[p]) for p in runs.processes))
+        before = runs.abbreviate_all("past", select_case((taken.at[p], self.pasts[p]) for p in runs.processes))
         self.before_send[number] = before
         came = [(bit, self.before_send[slot]) for slot, bit in taken.receives.items()]
         new: dict[Hashable, Bit] = {("sent", slot): bit for slot, bit in taken.receives.items()}
         new["sent", number] = taken.sends
         new |= {("got", copy.slot, copy.to): both(taken.receives[copy.slot], taken.at[copy.to]) for copy in copies}
-        learnt = selected(came)
+        learnt = select_case(came)
         names = {**before, **learnt, **new}
         after = {name: disj(part.get(name, False) for part in (before, learnt, new)) for name in names}
-        after = runs.named("past", after)
+        after = runs.abbreviate_all("past", after)
         kept = {
-            p: {name: either(but(self.pasts[p].get(name, False), taken.at[p]), both(taken.at[p], bit))
+            p: {name: either(and_not(self.pasts[p].get(name, False), taken.at[p]), both(taken.at[p], bit))
                 for name, bit in after.items()}
             for p in runs.processes
         }  # fmt: skip
-        self.pasts = {p: runs.named("past", past) for p, past in kept.items()}
+        self.pasts = {p: runs.abbreviate_all("past", past) for p, past in kept.items()}
         if runs.algorithm.semantic:
-            self._see_dependency(number, taken)
+            self._record_dependency(number, taken)
 
-    def _see_dependency(self, number: int, taken: Taken) -> None:
+    def _record_dependency(self, number: int, taken: SymbolicStep) -> None:
         """Record the messages whose sends an event semantically depends on, including its own."""
         earlier = range(1, number)
-        must = {q: disj(both(bit, self._behind[u][q]) for u, bit in taken.depends_on.items() if q in self._behind[u])
+        must = {q: disj(both(bit, self._ancestors[u][q]) for u, bit in taken.depends_on.items() if q in self._ancestors[u])
                 for q in earlier}  # fmt: skip
-        came = {q: disj(both(bit, True if r == q else self._must[r].get(q, False))
+        came = {q: disj(both(bit, True if r == q else self._predecessors[r].get(q, False))
                         for r, bit in taken.receives.items() if q <= r)
                 for q in earlier}  # fmt: skip
-        self._must[number] = self._named(must)
-        self._behind[number] = self._named({**{q: either(must[q], came[q]) for q in earlier}, number: taken.sends})
+        self._predecessors[number] = self._abbreviate(must)
+        self._ancestors[number] = self._abbreviate(
+            {**{q: either(must[q], came[q]) for q in earlier}, number: taken.sends}
+        )
 
-    def _named(self, bits: dict[int, Bit]) -> dict[int, Bit]:
+    def _abbreviate(self, bits: dict[int, Bit]) -> dict[int, Bit]:
         return {q: self.runs.name("behind", bit) for q, bit in bits.items()}
 
     def required(self, past: Bits, slot: int, d: int) -> Bit:

@@ -12,9 +12,9 @@ from functools import cache
 from itertools import combinations
 from typing import ClassVar
 
-from .algorithm import After, Algorithm, Event, Messages
-from .booleans import Bit, Bits, both, but, chosen, conj, disj, either, implies, neg
-from .rst import only
+from .algorithm import Algorithm, Event, Messages, StepResult
+from .booleans import Bit, Bits, and_not, both, conj, disj, either, implies, ite, neg
+from .rst import select_variable
 
 Set = frozenset[int]
 Tuples = dict[tuple[int, Set], Bit]
@@ -36,13 +36,13 @@ class Jang(Algorithm):
         """True: the order of destinations in S2 is irrelevant when no process sends to itself."""
         return True
 
-    def send(self, messages: Messages, event: Event, before: Bits) -> After:
+    def send(self, messages: Messages, event: Event, before: Bits) -> StepResult:
         """Encode the send, steps S1 to S5."""
-        CI = old = tuples(messages, before)
+        CI = old = load_tuples(messages, before)
         DC: dict[Hashable, Bit] = {}
         for j in messages.processes:
             for q in messages.slots:
-                DC["DC", q, j] = both(event.dests[j], names(CI, q, j))
+                DC["DC", q, j] = both(event.dests[j], lists_destination(CI, q, j))
         struck: Tuples = {}
         for (q, D), bit in CI.items():
             found = disj(event.dests[j] for j in D)
@@ -53,53 +53,57 @@ class Jang(Algorithm):
                     becomes = conj(both(found, event.sender[j]) if j not in E else neg(both(found, event.sender[j]))
                                    for j in D)  # fmt: skip
                 struck[q, E] = either(struck.get((q, E), False), both(bit, becomes))
-        CI = self.pruned(messages, struck, old)
+        CI = self.prune(messages, struck, old)
         with_own = dict(CI)
         for D in subsets(messages.processes):
-            with_own[event.step, D] = is_set(event.dests, D)
-        sent = as_bits(CI if self.readings["J-2"] == "a" else with_own)
+            with_own[event.step, D] = equals_set(event.dests, D)
+        sent = store_tuples(CI if self.readings["J-2"] == "a" else with_own)
         copies = {}
         for j in messages.processes:
-            carried = {name: bit for name, bit in DC.items() if self.readings["J-8"] != "a" or is_to(name, j)}
+            carried = {
+                name: bit for name, bit in DC.items() if self.readings["J-8"] != "a" or is_constraint_for(name, j)
+            }
             copies[j] = {**sent, **carried}
-        return After({**only(before, "DLV"), **as_bits(with_own)}, copies)
+        return StepResult({**select_variable(before, "DLV"), **store_tuples(with_own)}, copies)
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition R1."""
         return conj(
             implies(bit, state.get(("DLV", name[1]), False))
             for name, bit in copy.items()
-            if isinstance(name, tuple) and name[0] == "DC" and (self.readings["J-8"] == "b" or is_to(name, at))
+            if isinstance(name, tuple)
+            and name[0] == "DC"
+            and (self.readings["J-8"] == "b" or is_constraint_for(name, at))
         )
 
-    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
+    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, steps R3 to R9."""
-        CI = tuples(messages, before)
-        CI_m = self.inserted(tuples(messages, copy), event)
-        CI, CI_m = self.compared(messages, CI, CI_m)
+        CI = load_tuples(messages, before)
+        CI_m = self.inserted(load_tuples(messages, copy), event)
+        CI, CI_m = self.drop_outdated(messages, CI, CI_m)
         old = CI
         if self.readings["J-9"] in "ac":
-            CI, CI_m = met(messages, CI, CI_m)
+            CI, CI_m = intersect(messages, CI, CI_m)
         union = {qD: either(bit, CI_m[qD]) for qD, bit in CI.items()}
         in_either = {qD: either(bit, CI_m[qD]) for qD, bit in old.items()}
         if self.readings["J-4"] == "a":
-            union = stricken(messages, union)
-        union = self.pruned(messages, union, in_either)
-        return After({**self.recorded(messages, event, before), **as_bits(union)})
+            union = remove_repeated(messages, union)
+        union = self.prune(messages, union, in_either)
+        return StepResult({**self.record_delivery(messages, event, before), **store_tuples(union)})
 
     def inserted(self, CI_m: Tuples, event: Event) -> Tuples:
         """Return CI_m with the tuple of the received message inserted (R4)."""
         letter = self.readings["J-10"]
-        D = event.dests if letter == "c" else {d: but(bit, event.at[d]) for d, bit in event.dests.items()}
+        D = event.dests if letter == "c" else {d: and_not(bit, event.at[d]) for d, bit in event.dests.items()}
         after = {}
         for (q, E), bit in CI_m.items():
             own = event.message.get(q, False)
-            stays = but(bit, own) if self.readings["J-2"] in "bd" else bit
-            new = False if letter == "b" and not E else both(own, is_set(D, E))
+            stays = and_not(bit, own) if self.readings["J-2"] in "bd" else bit
+            new = False if letter == "b" and not E else both(own, equals_set(D, E))
             after[q, E] = either(stays, new)
         return after
 
-    def compared(self, messages: Messages, CI: Tuples, CI_m: Tuples) -> tuple[Tuples, Tuples]:
+    def drop_outdated(self, messages: Messages, CI: Tuples, CI_m: Tuples) -> tuple[Tuples, Tuples]:
         """Drop a tuple if the other side has a later one of its sender and none of its message (R5)."""
         if self.readings["J-9"] in "cd":
             return CI, CI_m
@@ -107,14 +111,14 @@ class Jang(Algorithm):
         gone_CI, gone_CI_m = {}, {}
         for q in messages.slots:
             later = [u for u in messages.slots if q < u]
-            gone_CI[q] = but(disj(both(in_CI_m[u], messages.same_sender(q, u)) for u in later), in_CI_m[q])
-            gone_CI_m[q] = but(disj(both(in_CI[u], messages.same_sender(q, u)) for u in later), in_CI[q])
+            gone_CI[q] = and_not(disj(both(in_CI_m[u], messages.same_sender(q, u)) for u in later), in_CI_m[q])
+            gone_CI_m[q] = and_not(disj(both(in_CI[u], messages.same_sender(q, u)) for u in later), in_CI[q])
         return (
-            {(q, D): but(bit, gone_CI[q]) for (q, D), bit in CI.items()},
-            {(q, D): but(bit, gone_CI_m[q]) for (q, D), bit in CI_m.items()},
+            {(q, D): and_not(bit, gone_CI[q]) for (q, D), bit in CI.items()},
+            {(q, D): and_not(bit, gone_CI_m[q]) for (q, D), bit in CI_m.items()},
         )
 
-    def pruned(self, messages: Messages, CI: Tuples, before: Tuples) -> Tuples:
+    def prune(self, messages: Messages, CI: Tuples, before: Tuples) -> Tuples:
         """Drop the older tuples whose D is empty (S3 and R9)."""
         letter = self.readings["J-7"]
         if letter == "c":
@@ -128,7 +132,7 @@ class Jang(Algorithm):
             after[q, Set()] = both(CI[q, Set()], stays)
         return after
 
-    def recorded(self, messages: Messages, event: Event, before: Bits) -> dict[Hashable, Bit]:
+    def record_delivery(self, messages: Messages, event: Event, before: Bits) -> dict[Hashable, Bit]:
         """Return DLV, updated for the sender of the delivered message (R3)."""
         DLV: dict[Hashable, Bit] = {}
         for q in messages.slots:
@@ -136,7 +140,7 @@ class Jang(Algorithm):
             of_sender = {r: both(bit, messages.same_sender(q, r)) for r, bit in event.message.items()}
             now = disj(bit for r, bit in of_sender.items() if q <= r)
             DLV["DLV", q] = {
-                "a": chosen(disj(of_sender.values()), now, old),
+                "a": ite(disj(of_sender.values()), now, old),
                 "b": either(now, old),
                 "c": either(of_sender.get(q, False), old),
             }[self.readings["J-5"]]
@@ -144,11 +148,11 @@ class Jang(Algorithm):
 
     def state_fact(self, messages: Messages, state: Bits, slot: int, d: int) -> Bit:
         """Return whether a tuple of the message in CI lists d."""
-        return names(tuples(messages, state), slot, d)
+        return lists_destination(load_tuples(messages, state), slot, d)
 
     def copy_fact(self, messages: Messages, copy: Bits, to: int, slot: int, d: int) -> Bit:
         """Return whether CI_m or DC_m of the copy lists d for the message."""
-        return either(copy.get(("DC", slot, d), False), names(tuples(messages, copy), slot, d))
+        return either(copy.get(("DC", slot, d), False), lists_destination(load_tuples(messages, copy), slot, d))
 
 
 def subsets(of: Iterable[int]) -> list[Set]:
@@ -162,22 +166,22 @@ def _subsets(of: Set) -> list[Set]:
     return [Set(some) for size in range(len(members) + 1) for some in combinations(members, size)]
 
 
-def is_set(bits: Mapping[int, Bit], D: Set) -> Bit:
+def equals_set(bits: Mapping[int, Bit], D: Set) -> Bit:
     """Return whether D is exactly the set of keys whose bits are true."""
     return conj(bit if d in D else neg(bit) for d, bit in bits.items())
 
 
-def tuples(messages: Messages, bits: Bits) -> Tuples:
+def load_tuples(messages: Messages, bits: Bits) -> Tuples:
     """Return the tuples stored in `bits`."""
     return {(q, D): bits.get(("CI", q, D), False) for q in messages.slots for D in subsets(messages.processes)}
 
 
-def as_bits(CI: Tuples) -> dict[Hashable, Bit]:
+def store_tuples(CI: Tuples) -> dict[Hashable, Bit]:
     """Return the tuples as named Booleans."""
     return {("CI", *qD): bit for qD, bit in CI.items()}
 
 
-def is_to(name: Hashable, j: int) -> bool:
+def is_constraint_for(name: Hashable, j: int) -> bool:
     """Return whether the key belongs to DC[j]."""
     return isinstance(name, tuple) and name[2] == j
 
@@ -187,28 +191,28 @@ def present(messages: Messages, CI: Tuples) -> dict[int, Bit]:
     return {q: disj(CI[q, D] for D in subsets(messages.processes)) for q in messages.slots}
 
 
-def names(CI: Tuples, q: int, d: int) -> Bit:
+def lists_destination(CI: Tuples, q: int, d: int) -> Bit:
     """Return whether a tuple of message q has d in its D."""
     return disj(bit for (r, D), bit in CI.items() if r == q and d in D)
 
 
-def met(messages: Messages, CI: Tuples, CI_m: Tuples) -> tuple[Tuples, Tuples]:
+def intersect(messages: Messages, CI: Tuples, CI_m: Tuples) -> tuple[Tuples, Tuples]:
     """For messages on both sides, intersect D with every D of CI_m and drop the tuples of CI_m (R6)."""
     in_CI = present(messages, CI)
     after: Tuples = {}
     for (q, D), bit in CI.items():
         stays = {d: neg(disj(other for (r, E), other in CI_m.items() if r == q and d not in E)) for d in D}
         for E in subsets(D):
-            after[q, E] = either(after.get((q, E), False), both(bit, is_set(stays, E)))
-    return after, {(q, D): but(bit, in_CI[q]) for (q, D), bit in CI_m.items()}
+            after[q, E] = either(after.get((q, E), False), both(bit, equals_set(stays, E)))
+    return after, {(q, D): and_not(bit, in_CI[q]) for (q, D), bit in CI_m.items()}
 
 
-def stricken(messages: Messages, CI: Tuples) -> Tuples:
+def remove_repeated(messages: Messages, CI: Tuples) -> Tuples:
     """Remove from each D the destinations that later tuples of the same sender list (R8)."""
     after: Tuples = {}
     for (q, D), bit in CI.items():
-        stays = {d: neg(disj(both(messages.same_sender(q, u), names(CI, u, d)) for u in messages.slots if q < u))
+        stays = {d: neg(disj(both(messages.same_sender(q, u), lists_destination(CI, u, d)) for u in messages.slots if q < u))
                  for d in D}  # fmt: skip
         for E in subsets(D):
-            after[q, E] = either(after.get((q, E), False), both(bit, is_set(stays, E)))
+            after[q, E] = either(after.get((q, E), False), both(bit, equals_set(stays, E)))
     return after

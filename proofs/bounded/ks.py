@@ -11,9 +11,9 @@ from collections.abc import Hashable, Mapping
 from dataclasses import dataclass
 from typing import ClassVar
 
-from .algorithm import After, Algorithm, Event, Messages
-from .booleans import Bit, Bits, both, but, chosen, conj, disj, either, implies, neg
-from .rst import only
+from .algorithm import Algorithm, Event, Messages, StepResult
+from .booleans import Bit, Bits, and_not, both, conj, disj, either, implies, ite, neg
+from .rst import select_variable
 
 
 @dataclass(frozen=True)
@@ -46,31 +46,31 @@ class KS(Algorithm):
         """True except under reading KS-6c, which processes the destinations in order."""
         return self.readings["KS-6"] != "c"
 
-    def send(self, messages: Messages, event: Event, before: Bits) -> After:
+    def send(self, messages: Messages, event: Event, before: Bits) -> StepResult:
         """Encode the send, steps SND(2) to SND(5)."""
-        LOG = entries(messages, before)
+        LOG = load_entries(messages, before)
         copies: dict[int, Bits] = {}
         O_M = LOG
         for d in messages.processes:
-            following = self.carried(messages, O_M if self.readings["KS-6"] == "c" else LOG, event, d)
+            following = self.entries_for_copy(messages, O_M if self.readings["KS-6"] == "c" else LOG, event, d)
             if self.readings["KS-6"] == "c":
                 O_M = Entries(
-                    {q: chosen(event.dests[d], following.has[q], bit) for q, bit in O_M.has.items()},
-                    {qd: chosen(event.dests[d], following.D[qd], bit) for qd, bit in O_M.D.items()},
+                    {q: ite(event.dests[d], following.has[q], bit) for q, bit in O_M.has.items()},
+                    {qd: ite(event.dests[d], following.D[qd], bit) for qd, bit in O_M.D.items()},
                 )
-            sent = following if self.readings["KS-32"] == "a" else inserted(following, event, event.dests)
+            sent = following if self.readings["KS-32"] == "a" else insert_entry(following, event, event.dests)
             copies[d] = sent.as_bits()
-        LOG = Entries(LOG.has, {(q, d): but(bit, event.dests[d]) for (q, d), bit in LOG.D.items()})
-        LOG = self.purged(messages, inserted(LOG, event, event.dests), event.step)
-        return After({**only(before, "SR"), **LOG.as_bits()}, copies)
+        LOG = Entries(LOG.has, {(q, d): and_not(bit, event.dests[d]) for (q, d), bit in LOG.D.items()})
+        LOG = self.purged(messages, insert_entry(LOG, event, event.dests), event.step)
+        return StepResult({**select_variable(before, "SR"), **LOG.as_bits()}, copies)
 
-    def carried(self, messages: Messages, O_M: Entries, event: Event, d: int) -> Entries:
+    def entries_for_copy(self, messages: Messages, O_M: Entries, event: Event, d: int) -> Entries:
         """Return O_M as SND(2) reduces it for the copy to d. Readings KS-6a, b and d agree on it."""
         D = {}
         for q in O_M.has:
             named = O_M.dests(q, d)
             for e in messages.processes:
-                D[q, e] = named if e == d else but(O_M.dests(q, e), event.dests[e])
+                D[q, e] = named if e == d else and_not(O_M.dests(q, e), event.dests[e])
         return self.purged(messages, Entries(O_M.has, D), event.step)
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
@@ -81,49 +81,49 @@ class KS(Algorithm):
             if isinstance(name, tuple) and name[0] == "D" and name[2] == at
         )
 
-    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
+    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, steps RCV(2) to RCV(5)."""
-        LOG, O_M = entries(messages, before), entries(messages, copy)
-        O_M = inserted(O_M, event, event.dests)
+        LOG, O_M = load_entries(messages, before), load_entries(messages, copy)
+        O_M = insert_entry(O_M, event, event.dests)
         if self.readings["KS-34"] == "a":
-            O_M = without(O_M, event.at)
-        deleted = self.deleted(messages, LOG, O_M)
-        LOG = self.merged(messages, LOG, O_M, deleted)
+            O_M = remove_dests(O_M, event.at)
+        deleted = self.find_outdated(messages, LOG, O_M)
+        LOG = self.merge(messages, LOG, O_M, deleted)
         if self.readings["KS-34"] == "b":
-            LOG = without(LOG, event.at)
+            LOG = remove_dests(LOG, event.at)
         LOG = self.purged(messages, LOG, event.step)
-        return After({**self.delivered(messages, event, before), **LOG.as_bits()})
+        return StepResult({**self.record_delivery(messages, event, before), **LOG.as_bits()})
 
-    def delivered(self, messages: Messages, event: Event, before: Bits) -> dict[Hashable, Bit]:
+    def record_delivery(self, messages: Messages, event: Event, before: Bits) -> dict[Hashable, Bit]:
         """Return SR, updated for the sender of the delivered message (RCV(2))."""
         SR: dict[Hashable, Bit] = {}
         for q in messages.slots:
             old = before.get(("SR", q), False)
             now = disj(both(event.message[r], messages.same_sender(q, r)) for r in event.message if q <= r)
             changed = disj(both(event.message[r], messages.same_sender(q, r)) for r in event.message)
-            SR["SR", q] = chosen(changed, now, old) if self.readings["KS-14"] == "a" else either(now, old)
+            SR["SR", q] = ite(changed, now, old) if self.readings["KS-14"] == "a" else either(now, old)
         return SR
 
-    def deleted(self, messages: Messages, LOG: Entries, O_M: Entries) -> dict[int, Bit]:
+    def find_outdated(self, messages: Messages, LOG: Entries, O_M: Entries) -> dict[int, Bit]:
         """Return the entries that a later entry on the other side makes obsolete (RCV(4), loop 1)."""
         found = {}
         for q in messages.slots:
             later = [u for u in messages.slots if q < u]
             first = disj(both(LOG.has[u], messages.same_sender(q, u)) for u in later)
             second = disj(both(O_M.has[u], messages.same_sender(q, u)) for u in later)
-            in_O_M = but(both(O_M.has[q], first), LOG.has[q]) if self.readings["KS-2"] == "b" else False
-            found[q] = either(in_O_M, but(both(LOG.has[q], second), O_M.has[q]))
+            in_O_M = and_not(both(O_M.has[q], first), LOG.has[q]) if self.readings["KS-2"] == "b" else False
+            found[q] = either(in_O_M, and_not(both(LOG.has[q], second), O_M.has[q]))
         return found
 
-    def merged(self, messages: Messages, LOG: Entries, O_M: Entries, deleted: Mapping[int, Bit]) -> Entries:
+    def merge(self, messages: Messages, LOG: Entries, O_M: Entries, deleted: Mapping[int, Bit]) -> Entries:
         """Unite the remaining entries, intersecting Dests where both sides have one (RCV(4))."""
         has, D = {}, {}
         for q in messages.slots:
-            here, there = but(LOG.has[q], deleted[q]), but(O_M.has[q], deleted[q])
+            here, there = and_not(LOG.has[q], deleted[q]), and_not(O_M.has[q], deleted[q])
             has[q] = either(here, there)
             for d in messages.processes:
                 ours, theirs = both(here, LOG.dests(q, d)), both(there, O_M.dests(q, d))
-                D[q, d] = chosen(here, chosen(there, both(ours, theirs), ours), theirs)
+                D[q, d] = ite(here, ite(there, both(ours, theirs), ours), theirs)
         return Entries(has, D)
 
     def purged(self, messages: Messages, L: Entries, step: int) -> Entries:
@@ -147,20 +147,20 @@ class KS(Algorithm):
         return copy.get(("D", slot, d), False)
 
 
-def entries(messages: Messages, bits: Bits) -> Entries:
+def load_entries(messages: Messages, bits: Bits) -> Entries:
     """Return the entries stored in `bits`."""
     slots = list(messages.slots)
     has = {q: bits.get(("in", q), False) for q in slots}
     return Entries(has, {(q, d): bits.get(("D", q, d), False) for q in slots for d in messages.processes})
 
 
-def inserted(L: Entries, event: Event, dests: Mapping[int, Bit]) -> Entries:
+def insert_entry(L: Entries, event: Event, dests: Mapping[int, Bit]) -> Entries:
     """Return L with a new entry for the event's message, replacing any existing one."""
     has = {q: either(L.has.get(q, False), event.message.get(q, False)) for q in {**L.has, **event.message}}
-    D = {(q, d): chosen(event.message.get(q, False), dests[d], L.dests(q, d)) for q in has for d in dests}
+    D = {(q, d): ite(event.message.get(q, False), dests[d], L.dests(q, d)) for q in has for d in dests}
     return Entries(has, D)
 
 
-def without(L: Entries, gone: Mapping[int, Bit]) -> Entries:
+def remove_dests(L: Entries, gone: Mapping[int, Bit]) -> Entries:
     """Return L with the destinations in `gone` removed from every entry."""
-    return Entries(L.has, {(q, d): but(bit, gone[d]) for (q, d), bit in L.D.items()})
+    return Entries(L.has, {(q, d): and_not(bit, gone[d]) for (q, d), bit in L.D.items()})

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from .booleans import Bit, Bits, but, either
+from .booleans import Bit, Bits, and_not, either
 
 
 @dataclass(frozen=True)
@@ -32,11 +32,11 @@ class Copy:
     @property
     def in_transit(self) -> Bit:
         """Whether the packet is transmitted and not yet received."""
-        return but(self.exists, self.received)
+        return and_not(self.exists, self.received)
 
 
 @dataclass
-class Taken:
+class SymbolicStep:
     """The variables of one step: its process, whether it sends and to whom, and the slot that it receives from."""
 
     at: dict[int, Bit]
@@ -46,6 +46,6 @@ class Taken:
     takes_signal: dict[int, Bit]
     depends_on: dict[int, Bit] = field(default_factory=dict)
 
-    def takes_from(self, slot: int) -> Bit:
+    def receives_from(self, slot: int) -> Bit:
         """Return whether this step receives a packet that step `slot` transmitted."""
         return either(self.receives.get(slot, False), self.takes_signal.get(slot, False))

@@ -10,21 +10,21 @@ from collections.abc import Callable, Iterable, Mapping
 
 import z3
 
-from .booleans import Bit, at_most_one, both, but, conj, disj, either, implies, neg, same
+from .booleans import Bit, and_not, at_most_one, both, conj, disj, either, iff, implies, neg
 from .history import History
 from .parts import Copy
 from .unrolling import Unrolling
 
-Question = tuple[Bit, list[Bit]]
+ViolationQuery = tuple[Bit, list[Bit]]
 """The formula for a violation after the last step, and the constraints that a shortest such run satisfies."""
 
 
-def causal_order(runs: Unrolling, history: History) -> Question:
+def causal_order(runs: Unrolling, history: History) -> ViolationQuery:
     """Encode a violation of CausalOrder: the last step delivers a message too early."""
     return history.too_early, list(leads_to_last(runs))
 
 
-def no_needless_delay(runs: Unrolling, history: History) -> Question:
+def no_needless_delay(runs: Unrolling, history: History) -> ViolationQuery:
     """Encode a violation of NoNeedlessDelay: a copy waits although its predecessors are delivered."""
     waiting = [(copy, waits_needlessly(runs, history, copy)) for copy in runs.copies if not copy.is_signal]
     wrong = runs.name("needless", disj(bit for _, bit in waiting))
@@ -37,7 +37,7 @@ def waits_needlessly(runs: Unrolling, history: History, copy: Copy) -> Bit:
     return conj([copy.in_transit, history.is_due(copy), neg(runs.is_ready(copy))])
 
 
-def delivery(runs: Unrolling, history: History) -> Question:
+def delivery(runs: Unrolling, history: History) -> ViolationQuery:
     """Encode a violation of Delivery: a message is undelivered, and no packet can be received.
 
     The earliest undelivered copy has no undelivered predecessor, so it is needlessly delayed unless another packet
@@ -50,7 +50,7 @@ def delivery(runs: Unrolling, history: History) -> Question:
     return both(stuck, no_needless_delay(runs, history)[0]), []
 
 
-def minimality(runs: Unrolling, history: History) -> Question:
+def minimality(runs: Unrolling, history: History) -> ViolationQuery:
     """Encode a violation of Minimality: the last step stores or sends other facts than the required ones."""
     last, number = runs.steps[-1], len(runs.steps)
     wrong = []
@@ -58,7 +58,7 @@ def minimality(runs: Unrolling, history: History) -> Question:
         for q in runs.slots:
             for d in runs.processes:
                 stored = runs.algorithm.state_fact(runs, runs.states[p], q, d)
-                wrong.append(but(last.at[p], same(stored, history.required(history.pasts[p], q, d))))
+                wrong.append(and_not(last.at[p], iff(stored, history.required(history.pasts[p], q, d))))
     past = history.before_send[number]
     for copy in runs.copies:
         if copy.slot == number and not copy.is_signal:
@@ -66,8 +66,8 @@ def minimality(runs: Unrolling, history: History) -> Question:
                 for d in runs.processes:
                     stored = runs.algorithm.copy_fact(runs, copy.contents, copy.to, q, d)
                     is_other = False if d == copy.to else last.dests[d]
-                    required = but(history.required(past, q, d), is_other)
-                    wrong.append(but(copy.exists, same(stored, required)))
+                    required = and_not(history.required(past, q, d), is_other)
+                    wrong.append(and_not(copy.exists, iff(stored, required)))
     return disj(wrong), list(leads_to_last(runs))
 
 
@@ -95,7 +95,7 @@ def has_successor(runs: Unrolling, slot: int) -> Bit:
     return runs.name("followed", disj(runs.depends(later, slot) for later in runs.steps[slot:]))
 
 
-PROPERTIES: Mapping[str, Callable[[Unrolling, History], Question]] = {
+PROPERTIES: Mapping[str, Callable[[Unrolling, History], ViolationQuery]] = {
     "CausalOrder": causal_order,
     "NoNeedlessDelay": no_needless_delay,
     "Minimality": minimality,

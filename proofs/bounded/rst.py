@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Hashable, Mapping
 from typing import ClassVar
 
-from .algorithm import After, Algorithm, Event, Messages
-from .booleans import Bit, Bits, Count, both, conj, count, is_at_most, largest, limited, plus_one, stored
+from .algorithm import Algorithm, Event, Messages, StepResult
+from .booleans import Bit, Bits, Count, both, conj, is_at_most, load_count, max_count, or_zero, plus_one, store_count
 
 Matrix = dict[tuple[int, int], Count]
 
@@ -27,72 +27,74 @@ class RST(Algorithm):
         """True except under reading RST-5b, which processes the destinations in order."""
         return self.readings["RST-5"] == "a"
 
-    def send(self, messages: Messages, event: Event, before: Bits) -> After:
+    def send(self, messages: Messages, event: Event, before: Bits) -> StepResult:
         """Encode the send, steps s1 and s2."""
-        SENT = matrix(messages, before)
-        ST = as_bits(SENT)
+        SENT = load_matrix(messages, before)
+        ST = store_matrix(SENT)
         copies = {}
         for d in messages.processes:
             copies[d] = ST
             if self.readings["RST-5"] == "b":
-                SENT = incremented(SENT, event.sender, {d: event.dests[d]})
-                ST = as_bits(SENT)
+                SENT = increment(SENT, event.sender, {d: event.dests[d]})
+                ST = store_matrix(SENT)
         if self.readings["RST-5"] == "a":
-            SENT = incremented(SENT, event.sender, event.dests)
-        return After({**only(before, "DELIV"), **as_bits(SENT)}, copies)
+            SENT = increment(SENT, event.sender, event.dests)
+        return StepResult({**select_variable(before, "DELIV"), **store_matrix(SENT)}, copies)
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition d1."""
         tested = state if self.readings["GK-19"] == "a" else copy
-        return conj(is_at_most(count(tested, "M", k, at), count(state, "DELIV", k)) for k in messages.processes)
+        return conj(
+            is_at_most(load_count(tested, "M", k, at), load_count(state, "DELIV", k)) for k in messages.processes
+        )
 
-    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
+    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, steps d3 to d5."""
-        SENT, ST = matrix(messages, before), matrix(messages, copy)
+        SENT, ST = load_matrix(messages, before), load_matrix(messages, copy)
         counted = {"a": event.dests, "b": event.at, "c": {}}[self.readings["RST-1"]]
         order = self.readings["RST-2"]
         if order == "a":
-            ST = incremented(ST, event.sender, counted)
+            ST = increment(ST, event.sender, counted)
         if order == "b":
-            SENT = incremented(SENT, event.sender, counted)
-        SENT = maximum(SENT, self.part(ST, event))
+            SENT = increment(SENT, event.sender, counted)
+        SENT = maximum(SENT, self.cells_to_merge(ST, event))
         if order == "c":
-            SENT = incremented(SENT, event.sender, counted)
-        DELIV = {k: plus_one(count(before, "DELIV", k), event.sender[k]) for k in messages.processes}
-        return After({**as_bits(SENT), **row(DELIV, "DELIV")})
+            SENT = increment(SENT, event.sender, counted)
+        DELIV = {k: plus_one(load_count(before, "DELIV", k), event.sender[k]) for k in messages.processes}
+        return StepResult({**store_matrix(SENT), **store_row(DELIV, "DELIV")})
 
-    def part(self, ST: Matrix, event: Event) -> Matrix:
+    def cells_to_merge(self, ST: Matrix, event: Event) -> Matrix:
         """Return the part of ST that d5 merges into SENT."""
         if self.readings["RST-6"] == "a":
             return ST
-        return {(k, l): limited(number, both(event.sender[k], event.at[l])) for (k, l), number in ST.items()}
+        return {(k, l): or_zero(number, both(event.sender[k], event.at[l])) for (k, l), number in ST.items()}
 
 
-def matrix(messages: Messages, bits: Bits, name: str = "M") -> Matrix:
+def load_matrix(messages: Messages, bits: Bits, name: str = "M") -> Matrix:
     """Return the matrix of counters stored under `name`."""
-    return {(k, l): count(bits, name, k, l) for k in messages.processes for l in messages.processes}
+    return {(k, l): load_count(bits, name, k, l) for k in messages.processes for l in messages.processes}
 
 
-def as_bits(cells: Matrix, name: str = "M") -> dict[Hashable, Bit]:
+def store_matrix(cells: Matrix, name: str = "M") -> dict[Hashable, Bit]:
     """Return the bits of a matrix, keyed under `name`."""
-    return {key: bit for (k, l), number in cells.items() for key, bit in stored(number, name, k, l).items()}
+    return {key: bit for (k, l), number in cells.items() for key, bit in store_count(number, name, k, l).items()}
 
 
-def only(bits: Bits, name: str) -> dict[Hashable, Bit]:
+def select_variable(bits: Bits, name: str) -> dict[Hashable, Bit]:
     """Return the bits whose keys begin with `name`."""
     return {key: bit for key, bit in bits.items() if isinstance(key, tuple) and key[0] == name}
 
 
-def row(counts: Mapping[int, Count], name: str) -> dict[Hashable, Bit]:
+def store_row(counts: Mapping[int, Count], name: str) -> dict[Hashable, Bit]:
     """Return the bits of a vector of counters, keyed under `name`."""
-    return {key: bit for k, number in counts.items() for key, bit in stored(number, name, k).items()}
+    return {key: bit for k, number in counts.items() for key, bit in store_count(number, name, k).items()}
 
 
-def incremented(cells: Matrix, sender: Mapping[int, Bit], dests: Mapping[int, Bit]) -> Matrix:
+def increment(cells: Matrix, sender: Mapping[int, Bit], dests: Mapping[int, Bit]) -> Matrix:
     """Return the matrix with one more message counted from the sender to each of `dests`."""
     return {(k, l): plus_one(number, both(sender[k], dests.get(l, False))) for (k, l), number in cells.items()}
 
 
 def maximum(left: Matrix, right: Matrix) -> Matrix:
     """Return the componentwise maximum."""
-    return {cell: largest(number, right[cell]) for cell, number in left.items()}
+    return {cell: max_count(number, right[cell]) for cell, number in left.items()}

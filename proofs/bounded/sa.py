@@ -9,27 +9,27 @@ from __future__ import annotations
 from collections.abc import Hashable, Mapping
 from typing import ClassVar
 
-from .algorithm import After, Algorithm, Event, Messages
+from .algorithm import Algorithm, Event, Messages, StepResult
 from .booleans import (
     Bit,
     Bits,
     Count,
+    and_not,
     at_least,
     both,
-    but,
     conj,
-    count,
+    count_true,
     disj,
     either,
-    how_many,
     is_at_most,
-    limited,
+    load_count,
     neg,
+    or_zero,
     plus_one,
 )
-from .rst import Matrix, as_bits, incremented, matrix, maximum, only, row
+from .rst import Matrix, increment, load_matrix, maximum, select_variable, store_matrix, store_row
 
-CHECKED = {"a": ("delivery", "send"), "b": ("delivery",), "c": ("send",), "d": ("before a send",)}
+THRESHOLD_CHECKS = {"a": ("delivery", "send"), "b": ("delivery",), "c": ("send",), "d": ("before a send",)}
 
 Extras = dict[int, tuple[Bit, Bits]]
 
@@ -55,78 +55,79 @@ class SA(Algorithm):
         """True under reading SA-4d, which checks the threshold before the copies are sent."""
         return self.readings["SA-4"] == "d"
 
-    def send(self, messages: Messages, event: Event, before: Bits) -> After:
+    def send(self, messages: Messages, event: Event, before: Bits) -> StepResult:
         """Encode the send, steps u1 and u2, and the threshold check."""
-        M, extras = self.cleared(messages, event, matrix(messages, before), "before a send")
+        M, extras = self.enforce_threshold(messages, event, load_matrix(messages, before), "before a send")
         attached = M
         for j in messages.processes:
-            M = {(a, b): limited(n, neg(both(event.dests[j], neg(event.sender[a])))) if b == j else n
+            M = {(a, b): or_zero(n, neg(both(event.dests[j], neg(event.sender[a])))) if b == j else n
                  for (a, b), n in M.items()}  # fmt: skip
         attached = M if self.readings["SA-1"] == "b" else attached
-        M = incremented(M, event.sender, event.dests)
+        M = increment(M, event.sender, event.dests)
         attached = M if self.readings["SA-1"] == "c" else attached
-        M, more = self.cleared(messages, event, M, "send")
-        after = {**only(before, "DELIV"), **as_bits(M)}
-        return After(after, dict.fromkeys(messages.processes, as_bits(attached)), {**extras, **more})
+        M, more = self.enforce_threshold(messages, event, M, "send")
+        after = {**select_variable(before, "DELIV"), **store_matrix(M)}
+        return StepResult(after, dict.fromkeys(messages.processes, store_matrix(attached)), {**extras, **more})
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition d1."""
-        return conj(is_at_most(count(copy, "M", a, at), count(state, "DELIV", a)) for a in messages.processes)
+        return conj(is_at_most(load_count(copy, "M", a, at), load_count(state, "DELIV", a)) for a in messages.processes)
 
-    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> After:
+    def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, step d2, and the threshold check."""
-        M, Mm = matrix(messages, before), matrix(messages, copy)
+        M, Mm = load_matrix(messages, before), load_matrix(messages, copy)
         if self.readings["SA-9"] == "a":
-            Mm = {(a, d): limited(n, either(event.sender[a], neg(event.dests[d]))) for (a, d), n in Mm.items()}
-            Mm = incremented(Mm, event.sender, event.dests)
+            Mm = {(a, d): or_zero(n, either(event.sender[a], neg(event.dests[d]))) for (a, d), n in Mm.items()}
+            Mm = increment(Mm, event.sender, event.dests)
         M = maximum(M, Mm)
-        M = {(a, b): limited(n, neg(event.at[b])) for (a, b), n in M.items()}
-        DELIV = {a: plus_one(count(before, "DELIV", a), event.sender[a]) for a in messages.processes}
-        M, extras = self.cleared(messages, event, M, "delivery")
-        return After({**as_bits(M), **row(DELIV, "DELIV")}, {}, extras)
+        M = {(a, b): or_zero(n, neg(event.at[b])) for (a, b), n in M.items()}
+        DELIV = {a: plus_one(load_count(before, "DELIV", a), event.sender[a]) for a in messages.processes}
+        M, extras = self.enforce_threshold(messages, event, M, "delivery")
+        return StepResult({**store_matrix(M), **store_row(DELIV, "DELIV")}, {}, extras)
 
     def signal_is_ready(self, messages: Messages, state: Bits, at: int, signal: Bits) -> Bit:
         """Return the condition of x3: an extra message waits like any other."""
         return self.is_ready(messages, state, at, signal, {})
 
-    def receive_signal(self, messages: Messages, event: Event, before: Bits, signal: Bits) -> After:
+    def receive_signal(self, messages: Messages, event: Event, before: Bits, signal: Bits) -> StepResult:
         """Encode the receipt of an extra message, step x3."""
         if self.readings["SA-6"] not in "ad":
-            return After(before)
-        DELIV = {a: plus_one(count(before, "DELIV", a), event.sender[a]) for a in messages.processes}
-        return After({**as_bits(matrix(messages, before)), **row(DELIV, "DELIV")})
+            return StepResult(before)
+        DELIV = {a: plus_one(load_count(before, "DELIV", a), event.sender[a]) for a in messages.processes}
+        return StepResult({**store_matrix(load_matrix(messages, before)), **store_row(DELIV, "DELIV")})
 
-    def cleared(self, messages: Messages, event: Event, M: Matrix, moment: str) -> tuple[Matrix, Extras]:
+    def enforce_threshold(self, messages: Messages, event: Event, M: Matrix, moment: str) -> tuple[Matrix, Extras]:
         """Check the size threshold. Return the reduced matrix and the extra messages sent."""
         extras: Extras = {j: (False, {}) for j in messages.processes}
-        if moment not in CHECKED[self.readings["SA-4"]]:
+        if moment not in THRESHOLD_CHECKS[self.readings["SA-4"]]:
             return M, {}
         rounds = len(messages.processes) if self.readings["SA-3"] == "b" else 1
         goes_on: Bit = True
         for _ in range(rounds):
-            victims = self.victims(messages, event, M, goes_on)
+            victims = self.choose_column(messages, event, M, goes_on)
             for j, chosen in victims.items():
                 once, old = extras[j]
                 column = {
-                    name: either(old.get(name, False), both(chosen, bit)) for name, bit in self.extra(M, j).items()
+                    name: either(old.get(name, False), both(chosen, bit))
+                    for name, bit in self.extra_contents(M, j).items()
                 }
                 extras[j] = (either(once, chosen), {**old, **column})
-            before, M = M, self.replaced(event, M, victims)
-            old_entries, new_entries = entries(before), entries(M)
-            fewer = disj(but(at_least(old_entries, n), at_least(new_entries, n)) for n in range(1, len(M) + 1))
+            before, M = M, self.replace_column(event, M, victims)
+            old_entries, new_entries = count_entries(before), count_entries(M)
+            fewer = disj(and_not(at_least(old_entries, n), at_least(new_entries, n)) for n in range(1, len(M) + 1))
             goes_on = both(fewer, disj(victims.values()))
         return M, extras
 
-    def extra(self, M: Matrix, j: int) -> dict[Hashable, Bit]:
+    def extra_contents(self, M: Matrix, j: int) -> dict[Hashable, Bit]:
         """Return the contents of the extra message to j: column j, the only part of M that j tests."""
-        return as_bits({(a, b): n for (a, b), n in M.items() if b == j})
+        return store_matrix({(a, b): n for (a, b), n in M.items() if b == j})
 
-    def victims(self, messages: Messages, event: Event, M: Matrix, goes_on: Bit) -> dict[int, Bit]:
+    def choose_column(self, messages: Messages, event: Event, M: Matrix, goes_on: Bit) -> dict[int, Bit]:
         """Select the column to replace: the first or last of those with the most entries."""
         n = len(messages.processes)
         K = self.settings.get("K", 0) or n + 1
-        over = at_least(entries(M), K + 1 if self.readings["SA-2"] == "a" else K)
-        counts = {j: how_many(at_least(M[a, j], 1) for a in messages.processes) for j in messages.processes}
+        over = at_least(count_entries(M), K + 1 if self.readings["SA-2"] == "a" else K)
+        counts = {j: count_true(at_least(M[a, j], 1) for a in messages.processes) for j in messages.processes}
         allowed = {j: True if self.readings["SA-11own"] == "b" else neg(event.at[j]) for j in messages.processes}
         fullest = {
             j: conj([allowed[j], at_least(counts[j], 2),
@@ -138,12 +139,12 @@ class SA(Algorithm):
             j: conj([goes_on, over, fullest[j], *(neg(fullest[l]) for l in order[: order.index(j)])]) for j in order
         }
 
-    def replaced(self, event: Event, M: Matrix, victims: Mapping[int, Bit]) -> Matrix:
+    def replace_column(self, event: Event, M: Matrix, victims: Mapping[int, Bit]) -> Matrix:
         """Return M after the extra message for the selected column."""
-        M = {(a, b): limited(n, neg(but(victims[b], event.at[a]))) for (a, b), n in M.items()}
-        return incremented(M, event.at, victims) if self.readings["SA-6"] in "ac" else M
+        M = {(a, b): or_zero(n, neg(and_not(victims[b], event.at[a]))) for (a, b), n in M.items()}
+        return increment(M, event.at, victims) if self.readings["SA-6"] in "ac" else M
 
 
-def entries(M: Matrix) -> Count:
+def count_entries(M: Matrix) -> Count:
     """Return the number of non-zero entries."""
-    return how_many(at_least(n, 1) for n in M.values())
+    return count_true(at_least(n, 1) for n in M.values())

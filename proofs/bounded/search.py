@@ -9,11 +9,11 @@ from typing import Any, NamedTuple
 
 import z3
 
-from ..answering import TimeIsUp, Undecided, has_model, signals_between_questions
+from ..answering import DeadlineExceeded, Undecided, defer_signals, has_model
 from .algorithm import Algorithm
 from .booleans import disj, neg
 from .history import History
-from .parts import Bounds, Taken
+from .parts import Bounds, SymbolicStep
 from .properties import PROPERTIES
 from .unrolling import Unrolling
 
@@ -72,10 +72,10 @@ def search(
     stopped: str | None = None
     cause: type[BaseException] | None = None
     try:
-        with signals_between_questions():
-            found.go_on(steps, None if time_limit is None else time.monotonic() + time_limit, on_depth)
-    except TimeIsUp:
-        stopped, cause = "the time limit", TimeIsUp
+        with defer_signals():
+            found.deepen(steps, None if time_limit is None else time.monotonic() + time_limit, on_depth)
+    except DeadlineExceeded:
+        stopped, cause = "the time limit", DeadlineExceeded
     except Undecided as reason:
         stopped, cause = f"a question that Z3 does not answer ({reason})", Undecided
     except KeyboardInterrupt:
@@ -100,22 +100,22 @@ class _Search:
         self.history = History(self.runs)
         self.happens: set[str] = set()
 
-    def go_on(self, steps: int, deadline: float | None, on_depth: Callable[[int, str], None]) -> None:
+    def deepen(self, steps: int, deadline: float | None, on_depth: Callable[[int, str], None]) -> None:
         """Unroll and check one step at a time, up to `steps`. Raises Undecided."""
         runs = self.runs
         while self.open.keys() & self.names and len(runs.steps) < steps:
-            runs.extend(self.history.see)
-            self._look_for_events(deadline)
+            runs.extend(self.history.record_step)
+            self._check_vacuity(deadline)
             for name, last in list(self.open.items()):
                 on_depth(len(runs.steps), name)
                 started = time.perf_counter()
-                run = decided(runs, self.history, name, deadline)
+                run = find_violation(runs, self.history, name, deadline)
                 seconds = last.seconds + time.perf_counter() - started
                 self.open[name] = Finding(name, len(runs.steps), run or None, seconds)
                 if run:
                     self.violated[name] = self.open.pop(name)
 
-    def _look_for_events(self, deadline: float | None) -> None:
+    def _check_vacuity(self, deadline: float | None) -> None:
         """Record whether the last step can be a send or a delivery. Without those, properties are vacuous."""
         last, solver = self.runs.steps[-1], self.runs.solver
         for what, bit in (("sends", last.sends), ("deliveries", disj(last.receives.values()))):
@@ -129,7 +129,7 @@ class _Search:
                     solver.pop()
 
 
-def decided(runs: Unrolling, history: History, name: str, deadline: float | None) -> tuple[FoundStep, ...]:
+def find_violation(runs: Unrolling, history: History, name: str, deadline: float | None) -> tuple[FoundStep, ...]:
     """Return a violating run of exactly the current depth, or () if there is none. Raises Undecided."""
     wrong, conditions = PROPERTIES[name](runs, history)
     solver = runs.solver
@@ -137,7 +137,7 @@ def decided(runs: Unrolling, history: History, name: str, deadline: float | None
     try:
         for condition in (wrong, *conditions):
             solver.add(condition)
-        run = read(runs, solver.model()) if has_model(solver, deadline) else ()
+        run = decode_run(runs, solver.model()) if has_model(solver, deadline) else ()
     finally:
         solver.pop()
     if not run:
@@ -145,7 +145,7 @@ def decided(runs: Unrolling, history: History, name: str, deadline: float | None
     return run
 
 
-def read(runs: Unrolling, model: Any) -> tuple[FoundStep, ...]:
+def decode_run(runs: Unrolling, model: Any) -> tuple[FoundStep, ...]:
     """Return the run that a Z3 model describes."""
 
     def holds(bit: Any) -> bool:
@@ -158,12 +158,16 @@ def read(runs: Unrolling, model: Any) -> tuple[FoundStep, ...]:
     for taken in runs.steps:
         process, event = which(taken.at), which(taken.depends_on)
         number = sum(step.process == process for step in found[:event])
-        found.append(_found(taken, process, number, holds, which))
+        found.append(_decode_step(taken, process, number, holds, which))
     return tuple(found)
 
 
-def _found(
-    taken: Taken, process: int, number: int, holds: Callable[[Any], bool], which: Callable[[Mapping[int, Any]], int]
+def _decode_step(
+    taken: SymbolicStep,
+    process: int,
+    number: int,
+    holds: Callable[[Any], bool],
+    which: Callable[[Mapping[int, Any]], int],
 ) -> FoundStep:
     if holds(taken.sends):
         dests = frozenset(d for d, bit in taken.dests.items() if holds(bit))

@@ -16,21 +16,21 @@ from .algorithm import Algorithm, Event
 from .booleans import (
     Bit,
     Bits,
+    and_not,
     at_most_one,
     both,
-    but,
-    chosen_bits,
     conj,
+    count_true,
     disj,
     either,
     exactly_one,
-    how_many,
+    iff,
     implies,
+    ite_bits,
     neg,
-    same,
-    selected,
+    select_case,
 )
-from .parts import Bounds, Copy, Taken
+from .parts import Bounds, Copy, SymbolicStep
 
 
 class Unrolling:
@@ -41,12 +41,12 @@ class Unrolling:
         self.bounds = bounds
         self.solver = z3.SolverFor("QF_FD")
         self.solver.set("random_seed", seed)
-        self.steps: list[Taken] = []
-        self._adding: Taken | None = None
+        self.steps: list[SymbolicStep] = []
+        self._new_step: SymbolicStep | None = None
         self.copies: list[Copy] = []
         self.states: dict[int, Bits] = {p: algorithm.start(self) for p in self.processes}
-        self._names: dict[int, Bit] = {}
-        self._kept: list[Bit] = []
+        self._abbreviations: dict[int, Bit] = {}
+        self._keep_alive: list[Bit] = []
         self._ready: dict[tuple[int, int, int, bool], Bit] = {}
         self._same: dict[tuple[int, int], Bit] = {}
 
@@ -60,7 +60,7 @@ class Unrolling:
         """The numbers of all steps, except one that is still being added."""
         return range(1, len(self.steps) + 1)
 
-    def step(self, slot: int) -> Taken:
+    def step(self, slot: int) -> SymbolicStep:
         """Return the step with this number, counted from 1."""
         return self.steps[slot - 1]
 
@@ -70,20 +70,20 @@ class Unrolling:
 
     def acts(self, slot: int, p: int) -> Bit:
         """Return whether process p takes the step."""
-        return self._current(slot).at[p]
+        return self._step_or_new(slot).at[p]
 
     def same_sender(self, slot: int, other: int) -> Bit:
         """Return whether both steps are sends of the same process."""
         pair = (min(slot, other), max(slot, other))
         if pair not in self._same:
-            a, b = map(self._current, pair)
+            a, b = map(self._step_or_new, pair)
             one = disj(both(a.at[p], b.at[p]) for p in self.processes)
             self._same[pair] = self.name("same", conj([a.sends, b.sends, one]))
         return self._same[pair]
 
-    def _current(self, slot: int) -> Taken:
-        if self._adding is not None and slot == len(self.steps) + 1:
-            return self._adding
+    def _step_or_new(self, slot: int) -> SymbolicStep:
+        if self._new_step is not None and slot == len(self.steps) + 1:
+            return self._new_step
         return self.step(slot)
 
     def require(self, conditions: Iterable[Bit]) -> None:
@@ -97,13 +97,13 @@ class Unrolling:
         if isinstance(formula, bool) or z3.is_const(formula):
             return formula
         key = formula.get_id()
-        if key not in self._names:
-            self._names[key] = z3.FreshBool(prefix)
-            self._kept.append(formula)
-            self.solver.add(same(self._names[key], formula))
-        return self._names[key]
+        if key not in self._abbreviations:
+            self._abbreviations[key] = z3.FreshBool(prefix)
+            self._keep_alive.append(formula)
+            self.solver.add(iff(self._abbreviations[key], formula))
+        return self._abbreviations[key]
 
-    def named(self, prefix: str, bits: Bits) -> dict[Any, Bit]:
+    def abbreviate_all(self, prefix: str, bits: Bits) -> dict[Any, Bit]:
         """Apply `abbreviate` to each value, dropping those known to be false."""
         return {key: self.name(prefix, bit) for key, bit in bits.items() if bit is not False}
 
@@ -119,62 +119,62 @@ class Unrolling:
             self._ready[key] = self.name("ready", ready)
         return self._ready[key]
 
-    def may_pass(self, copy: Copy) -> Bit:
+    def channel_allows(self, copy: Copy) -> Bit:
         """Return whether the channel lets the copy be received, given the older packets in it."""
         if self.bounds.channel == "unordered":
             return True
         conditions = []
         for older in self.copies:
-            if older.to == copy.to and self._transmitted(older) < self._transmitted(copy):
+            if older.to == copy.to and self._transmission_order(older) < self._transmission_order(copy):
                 first, second = self.step(older.slot).at, self.step(copy.slot).at
                 on_channel = both(older.in_transit, disj(both(first[p], second[p]) for p in self.processes))
                 blocks = both(on_channel, self.is_ready(older)) if self.bounds.channel == "fifo" else on_channel
                 conditions.append(neg(blocks))
         return conj(conditions)
 
-    def _transmitted(self, copy: Copy) -> tuple[int, bool]:
+    def _transmission_order(self, copy: Copy) -> tuple[int, bool]:
         return copy.slot, copy.is_signal != self.algorithm.signals_first
 
     def receivable(self, copy: Copy) -> Bit:
         """Return whether the copy can be received now."""
-        return conj([copy.in_transit, self.is_ready(copy), self.may_pass(copy)])
+        return conj([copy.in_transit, self.is_ready(copy), self.channel_allows(copy)])
 
-    def extend(self, on_step: Callable[[Taken], None] = lambda taken: None) -> None:
+    def extend(self, on_step: Callable[[SymbolicStep], None] = lambda taken: None) -> None:
         """Add a step. `on_step` is called with it before its effect is applied."""
         number = len(self.steps) + 1
-        taken = self._some_step(number)
-        self._adding = taken
+        taken = self._fresh_step(number)
+        self._new_step = taken
         self.require(self._well_formed(taken))
-        self.require(self._possible(taken))
-        self.require(self._is_least(taken))
+        self.require(self._receive_constraints(taken))
+        self.require(self._reduction_constraints(taken))
         on_step(taken)
-        self._take(number, taken)
+        self._apply_step(number, taken)
 
-    def _some_step(self, number: int) -> Taken:
+    def _fresh_step(self, number: int) -> SymbolicStep:
         def fresh(what: str, indices: Iterable[int]) -> dict[int, Bit]:
             return {i: z3.Bool(f"{what}[{number},{i}]") for i in indices}
 
         earlier = range(1, number)
         signals = earlier if self.algorithm.has_signals else ()
         depends = earlier if self.algorithm.semantic else ()
-        return Taken(
+        return SymbolicStep(
             fresh("at", self.processes), z3.Bool(f"send[{number}]"), fresh("to", self.processes),
             fresh("receive", earlier), fresh("signal", signals), fresh("depends", depends),
         )  # fmt: skip
 
-    def _well_formed(self, taken: Taken) -> Iterable[Bit]:
+    def _well_formed(self, taken: SymbolicStep) -> Iterable[Bit]:
         """Yield the constraints: one process, one kind of event, and destinations within the bounds."""
         yield from exactly_one(taken.at.values())
         yield from exactly_one([taken.sends, *taken.receives.values(), *taken.takes_signal.values()])
         for d, bit in taken.dests.items():
-            yield implies(bit, but(taken.sends, taken.at[d]))
+            yield implies(bit, and_not(taken.sends, taken.at[d]))
             if self.bounds.dests == "broadcast":
-                yield implies(but(taken.sends, taken.at[d]), bit)
+                yield implies(and_not(taken.sends, taken.at[d]), bit)
         yield implies(taken.sends, disj(taken.dests.values()))
         if self.bounds.dests == "unicast":
             yield from at_most_one(taken.dests.values())
         if self.bounds.sends is not None:
-            sends = how_many([*(s.sends for s in self.steps), taken.sends])
+            sends = count_true([*(s.sends for s in self.steps), taken.sends])
             yield conj(neg(bit) for bit in sends[self.bounds.sends :])
         yield from at_most_one(taken.depends_on.values())
         for on, bit in taken.depends_on.items():
@@ -184,9 +184,9 @@ class Unrolling:
             own = disj(both(taken.at[p], at[p]) for p in self.processes)
             rule = self.algorithm.delivery_dependency(self, len(self.steps) + 1, on, both(own, is_last))
             if rule is not None:
-                yield either(taken.sends, same(bit, rule))
+                yield either(taken.sends, iff(bit, rule))
 
-    def _possible(self, taken: Taken) -> Iterable[Bit]:
+    def _receive_constraints(self, taken: SymbolicStep) -> Iterable[Bit]:
         """Yield the constraints that a received packet is in transit, ready, and not blocked by its channel."""
         for slots, is_signal in ((taken.receives, False), (taken.takes_signal, True)):
             for slot, bit in slots.items():
@@ -194,7 +194,7 @@ class Unrolling:
                     if (copy.slot, copy.is_signal) == (slot, is_signal):
                         yield implies(both(bit, taken.at[copy.to]), self.receivable(copy))
 
-    def _is_least(self, taken: Taken) -> Iterable[Bit]:
+    def _reduction_constraints(self, taken: SymbolicStep) -> Iterable[Bit]:
         """Yield the constraints of the reductions: a step never follows a step of a higher-numbered process that it
         could be moved ahead of, and process 1 acts first if the algorithm is symmetric."""
         number = len(self.steps) + 1
@@ -212,48 +212,50 @@ class Unrolling:
                 for q in range(1, p):
                     yield implies(both(earlier.at[p], taken.at[q]), held)
 
-    def depends(self, taken: Taken, slot: int) -> Bit:
+    def depends(self, taken: SymbolicStep, slot: int) -> Bit:
         """Return whether a step depends on an earlier one: it has the same process, or receives from it."""
         own = disj(both(self.step(slot).at[p], taken.at[p]) for p in self.processes)
-        return either(own, taken.takes_from(slot))
+        return either(own, taken.receives_from(slot))
 
-    def _take(self, number: int, taken: Taken) -> None:
+    def _apply_step(self, number: int, taken: SymbolicStep) -> None:
         """Encode the states and packets after the step."""
-        before = selected((taken.at[p], self.states[p]) for p in self.processes)
-        before = self.named("before", before)
-        sent = self.algorithm.send(self, self._sending(number, taken), before)
+        before = select_case((taken.at[p], self.states[p]) for p in self.processes)
+        before = self.abbreviate_all("before", before)
+        sent = self.algorithm.send(self, self._send_event(number, taken), before)
         received = self.algorithm.receive(
-            self, self._receiving(taken, taken.receives), before, self._taken(taken, False)
+            self, self._receive_event(taken, taken.receives), before, self._received_contents(taken, False)
         )
         outcomes = [(taken.sends, sent.state), (disj(taken.receives.values()), received.state)]
         emitted = [(taken.sends, sent.emitted), (disj(taken.receives.values()), received.emitted)]
         if self.algorithm.has_signals:
-            event = self._receiving(taken, taken.takes_signal)
-            signalled = self.algorithm.receive_signal(self, event, before, self._taken(taken, True))
+            event = self._receive_event(taken, taken.takes_signal)
+            signalled = self.algorithm.receive_signal(self, event, before, self._received_contents(taken, True))
             outcomes.append((disj(taken.takes_signal.values()), signalled.state))
-        after = self.named("after", selected(outcomes))
+        after = self.abbreviate_all("after", select_case(outcomes))
         for copy in self.copies:
             slots = taken.takes_signal if copy.is_signal else taken.receives
             copy.received = self.name("received", either(copy.received, both(slots[copy.slot], taken.at[copy.to])))
-        self.states = {p: self.named("state", chosen_bits(taken.at[p], after, self.states[p])) for p in self.processes}
+        self.states = {
+            p: self.abbreviate_all("state", ite_bits(taken.at[p], after, self.states[p])) for p in self.processes
+        }
         self.steps.append(taken)
         for d in self.processes:
-            contents = self.named("copy", sent.copies[d])
+            contents = self.abbreviate_all("copy", sent.copies[d])
             self.copies.append(Copy(number, d, False, taken.dests[d], contents))
         if self.algorithm.has_signals:
-            self._emit(number, emitted)
+            self._add_signals(number, emitted)
 
-    def _emit(self, number: int, emitted: Iterable[tuple[Bit, Mapping[int, tuple[Bit, Bits]]]]) -> None:
+    def _add_signals(self, number: int, emitted: Iterable[tuple[Bit, Mapping[int, tuple[Bit, Bits]]]]) -> None:
         for d in self.processes:
             cases = [(condition, *what[d]) for condition, what in emitted if d in what]
             exists = self.name("emitted", disj(both(condition, bit) for condition, bit, _ in cases))
-            contents = self.named("signal", selected((condition, bits) for condition, _, bits in cases))
+            contents = self.abbreviate_all("signal", select_case((condition, bits) for condition, _, bits in cases))
             self.copies.append(Copy(number, d, True, exists, contents))
 
-    def _sending(self, number: int, taken: Taken) -> Event:
+    def _send_event(self, number: int, taken: SymbolicStep) -> Event:
         return Event(number, taken.at, taken.at, taken.dests, {number: True}, taken.depends_on)
 
-    def _receiving(self, taken: Taken, slots: Mapping[int, Bit]) -> Event:
+    def _receive_event(self, taken: SymbolicStep, slots: Mapping[int, Bit]) -> Event:
         number = len(self.steps) + 1
         sender = {p: disj(both(bit, self.step(q).at[p]) for q, bit in slots.items()) for p in self.processes}
         dests = {d: disj(both(bit, self.to(q, d)) for q, bit in slots.items()) for d in self.processes}
@@ -265,9 +267,9 @@ class Unrolling:
             slots,
         )
 
-    def _taken(self, taken: Taken, is_signal: bool) -> Bits:
+    def _received_contents(self, taken: SymbolicStep, is_signal: bool) -> Bits:
         """Return the contents of the packet that the step receives."""
         slots = taken.takes_signal if is_signal else taken.receives
         mine = [copy for copy in self.copies if copy.is_signal == is_signal]
-        contents = selected((both(slots[copy.slot], taken.at[copy.to]), copy.contents) for copy in mine)
-        return self.named("taken", contents)
+        contents = select_case((both(slots[copy.slot], taken.at[copy.to]), copy.contents) for copy in mine)
+        return self.abbreviate_all("taken", contents)

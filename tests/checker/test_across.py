@@ -9,15 +9,15 @@ import pytest
 
 from precede import check
 from precede.checker.errors import UsageError
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.run import Run
-from precede.checker.run.violations import broken_at_end
+from precede.checker.run.violations import is_violated_in_state
 from precede.checker.trace.replay import replay
 
 
-def plain_runs(model, **options):
+def enumerate_runs(model, **options):
     """Yield (depth, run) for each distinct state and order of deliveries, breadth first and without the engine."""
-    question = ask(model, **options)
+    question = build_problem(model, **options)
     level, seen, depth = [Run(question.calls, question.bounds)], set(), 0
     while level:
         following = []
@@ -86,15 +86,17 @@ def test_a_property_sees_once_each_combination_that_plain_runs_reach(model, opti
     options = {"processes": 3, "sends": 2, **options}
     spelled = {(names | {"restarts": "restart"}).get(name, name): value for name, value in options.items()}
     result = check(model, property=[noted, "TotalOrder", "Agreement"], **spelled)
-    runs = list(plain_runs(model, **options))
+    runs = list(enumerate_runs(model, **options))
     assert set(seen) == {(tuple(run.states.values()), run.deliveries) for _, run in runs} and len(seen) == len(
         set(seen)
     )
     for name in ("TotalOrder", "Agreement"):
-        assert result.properties[name].trace_length == next((n for n, run in runs if broken_at_end(run, name)), None)
+        assert result.properties[name].trace_length == next(
+            (n for n, run in runs if is_violated_in_state(run, name)), None
+        )
 
 
-def test_a_bound_that_leaves_nothing_to_compare_is_told():
+def test_a_bound_too_small_to_compare_orders_is_reported():
     assert check("rst", dests="unicast", property="TotalOrder").verdict == "incomplete"
     assert "that takes --processes 4" in check("rst", processes=3, property="TotalOrder")
     assert check("serialised-broadcast", sends=1, property="Agreement").holds  # on cycles: the token never rests
@@ -107,7 +109,7 @@ def test_searches_that_cannot_compare_processes_refuse(options):
 
 
 @pytest.mark.parametrize("search", [{}, {"engine": "states"}, {"search": "directed"}], ids=str)
-def test_a_counterexample_has_the_words_the_process_and_the_values(search):
+def test_a_counterexample_shows_the_docstring_process_and_values(search):
     def quiet(state):
         """Process 2 never sends.
 

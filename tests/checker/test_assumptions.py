@@ -10,22 +10,22 @@ import pytest
 
 from precede.checker.analyses import assumptions
 from precede.checker.analyses.assumptions import (
-    JUDGED,
-    KEPT,
+    PROPERTIES,
+    STORED_TABLE,
     SWITCHES,
     Cell,
     Table,
-    bound_of,
-    cell_of,
-    compute,
+    build_cell_bounds,
+    compute_cells,
+    format_assumptions,
     read_table,
-    table_lines,
+    result_to_cell,
 )
 from precede.checker.bounds import Bounds
 from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem, ModelError
 from precede.checker.formats import ASSUMPTIONS
-from precede.checker.result import PropertyResult, Result, SendEvent, Witness
+from precede.checker.result import Counterexample, PropertyResult, Result, SendEvent
 from precede.checker.stop_reason import INTERRUPTED
 from precede.models.catalog import CATALOG
 
@@ -38,32 +38,32 @@ CHANNELS = ("unordered", "fifo", "fifo-delivery")
 
 @pytest.fixture(scope="module")
 def kept():
-    return read_table(KEPT)
+    return read_table(STORED_TABLE)
 
 
 def verdicts(table, model):
-    return {switch: cell.text() for switch, cell in table.of(model).items()}
+    return {switch: cell.format() for switch, cell in table.get_row(model).items()}
 
 
 @pytest.mark.sweep("rst", "ks", "gk", "null", "differential-clocks", "mattern-fuenfrocken", "psync-requests")
 @pytest.mark.parametrize("model", RECOMPUTED)
-def test_computing_a_row_again_gives_the_kept_cells(kept, model):
-    assert list(compute(model)) == list(kept.of(model).values())
+def test_recomputing_a_row_gives_the_stored_cells(kept, model):
+    assert list(compute_cells(model)) == list(kept.get_row(model).values())
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("model", [name for name in CATALOG if name not in RECOMPUTED])
-def test_computing_every_other_row_again_gives_the_kept_cells(kept, model):
-    assert list(compute(model)) == list(kept.of(model).values())
+def test_recomputing_the_remaining_rows_gives_the_stored_cells(kept, model):
+    assert list(compute_cells(model)) == list(kept.get_row(model).values())
 
 
-def test_the_kept_table_has_every_built_in_model_under_every_switch_at_the_default_bound(kept):
-    assert [(c.model, c.switch) for c in kept.ordered()] == [(m, s) for m in CATALOG for s in SWITCHES]
-    assert [c for c in kept.ordered() if c.bound != bound_of(CATALOG[c.model], c.switch)] == []
+def test_the_stored_table_covers_every_model_and_switch_at_the_default_bound(kept):
+    assert [(c.model, c.switch) for c in kept.list_cells()] == [(m, s) for m in CATALOG for s in SWITCHES]
+    assert [c for c in kept.list_cells() if c.bound != build_cell_bounds(CATALOG[c.model], c.switch)] == []
 
 
-def test_the_kept_table_is_as_the_command_writes_it(kept):
-    assert KEPT.read_text() == kept.as_text()
+def test_the_stored_table_is_formatted_as_the_command_writes_it(kept):
+    assert STORED_TABLE.read_text() == kept.as_text()
 
 
 def test_models_made_for_fifo_channels_need_them_and_no_more(kept):
@@ -86,7 +86,7 @@ def test_models_made_for_unordered_channels_hold_on_every_channel(kept):
     assert set(map(frozenset, channels.values())) == {frozenset({"holds"})}
 
 
-def test_null_breaks_the_order_by_the_triangle_and_without_fifo_by_two_messages_of_one_sender(kept):
+def test_null_violates_causal_order_in_three_steps_or_four_with_fifo(kept):
     assert verdicts(kept, "null") == dict.fromkeys(SWITCHES, "CO 3") | {"fifo": "CO 4", "fifo-delivery": "CO 4"}
 
 
@@ -109,64 +109,68 @@ def test_a_crash_leaves_the_others_waiting_only_where_someone_passes_messages_on
 
 def test_a_model_that_forbids_messages_to_oneself_says_which_reading_allows_them(kept):
     cell = kept.cells["rst", "self-network"]
-    assert (cell.verdict, cell.text()) == ("not applicable", "n/a")
+    assert (cell.verdict, cell.format()) == ("not applicable", "n/a")
     assert "RST-3b" in cell.note
 
 
 def test_the_bound_is_three_sends_for_channels_and_two_with_faults():
-    assert bound_of(CATALOG["gk"], "unordered") == Bounds(3, 3, channel="unordered")
-    assert bound_of(CATALOG["gk"], "crash+restart") == Bounds(3, 2, channel="fifo", crashes=1, restarts=1)
-    assert bound_of(CATALOG["ks"], "self-at-send") == Bounds(3, 2, self_addressed="at-send")
-    assert bound_of(CATALOG["mattern-fuenfrocken"], "self-network").sends == 3
-    assert bound_of(CATALOG["mattern-fuenfrocken"], "loss").sends == 2
-    assert bound_of(CATALOG["bss"], "loss", 4) == Bounds(3, 4, dests="broadcast", losses=1)
+    assert build_cell_bounds(CATALOG["gk"], "unordered") == Bounds(3, 3, channel="unordered")
+    assert build_cell_bounds(CATALOG["gk"], "crash+restart") == Bounds(3, 2, channel="fifo", crashes=1, restarts=1)
+    assert build_cell_bounds(CATALOG["ks"], "self-at-send") == Bounds(3, 2, self_addressed="at-send")
+    assert build_cell_bounds(CATALOG["mattern-fuenfrocken"], "self-network").sends == 3
+    assert build_cell_bounds(CATALOG["mattern-fuenfrocken"], "loss").sends == 2
+    assert build_cell_bounds(CATALOG["bss"], "loss", 4) == Bounds(3, 4, dests="broadcast", losses=1)
 
 
-def found(stopped=None, transitions=1, **lengths):
+def make_result(stopped=None, transitions=1, **lengths):
     """Return a result with counterexamples of these lengths; None marks an undecided property."""
     schedule = SendEvent(1, frozenset({2}))
     properties = [
         PropertyResult(
-            name, "incomplete" if length is None else "violated", length and Witness((schedule,) * length, "")
+            name, "incomplete" if length is None else "violated", length and Counterexample((schedule,) * length, "")
         )
         for name, length in lengths.items()
     ]
-    properties += [PropertyResult(name, "incomplete" if stopped else "holds") for name in JUDGED if name not in lengths]
+    properties += [
+        PropertyResult(name, "incomplete" if stopped else "holds") for name in PROPERTIES if name not in lengths
+    ]
     counts = {"distinct_states": 1, "transitions": transitions, "depth": 1, "local_states": 1, "packets": 1}
     return Result(engine="states", search="bfs", model="m", readings={}, bounds=BOUND, complete=stopped is None,
                   stopped=stopped, properties=tuple(properties), seconds=0, peak_memory_bytes=0, **counts)  # fmt: skip
 
 
-def test_safety_goes_before_delivery_even_by_a_longer_run():
-    cell = cell_of("m", "loss", found(CausalOrder=5, Delivery=2, Integrity=4))
+def test_a_safety_violation_takes_priority_over_a_shorter_delivery_violation():
+    cell = result_to_cell("m", "loss", make_result(CausalOrder=5, Delivery=2, Integrity=4))
     assert (cell.verdict, cell.property, cell.trace_length) == ("violated", "Integrity", 4)
     assert cell.note == "also CausalOrder, by 5 steps; also Delivery, by 2 steps"
-    assert cell.text() == "int 4"
+    assert cell.format() == "int 4"
 
 
-def test_a_run_for_ever_is_marked():
-    result = found(Delivery=7)
+def test_a_lasso_is_marked_with_an_asterisk():
+    result = make_result(Delivery=7)
     delivery, *others = result.properties
     delivery = replace(delivery, witness=replace(delivery.witness, loop=3))
-    cell = cell_of("m", "loss", replace(result, properties=(delivery, *others)))
-    assert (cell.verdict, cell.loop, cell.text()) == ("stuck", True, "stuck 7*")
-    assert cell_of("m", "loss", result).text() == "stuck 7"
+    cell = result_to_cell("m", "loss", replace(result, properties=(delivery, *others)))
+    assert (cell.verdict, cell.loop, cell.format()) == ("stuck", True, "stuck 7*")
+    assert result_to_cell("m", "loss", result).format() == "stuck 7"
 
 
-def test_an_ended_search_never_holds():
-    assert cell_of("m", "loss", found("the limit")) == Cell("m", "loss", "incomplete", BOUND, note="the limit")
-    cell = cell_of("m", "loss", found("the limit", CausalOrder=3, Delivery=None))
+def test_a_stopped_search_never_reports_holds():
+    assert result_to_cell("m", "loss", make_result("the limit")) == Cell(
+        "m", "loss", "incomplete", BOUND, note="the limit"
+    )
+    cell = result_to_cell("m", "loss", make_result("the limit", CausalOrder=3, Delivery=None))
     assert (cell.verdict, cell.note) == ("violated", "undecided: Delivery, Integrity; the limit")
 
 
 def test_a_system_in_which_nothing_is_sent_is_no_evidence():
-    assert cell_of("m", "fifo", found(transitions=0)).verdict == "not applicable"
-    assert cell_of("m", "fifo", found()) == Cell("m", "fifo", "holds", BOUND)
+    assert result_to_cell("m", "fifo", make_result(transitions=0)).verdict == "not applicable"
+    assert result_to_cell("m", "fifo", make_result()) == Cell("m", "fifo", "holds", BOUND)
 
 
 def test_a_limit_on_states_makes_cells_incomplete(monkeypatch):
-    monkeypatch.setattr(assumptions, "MOST_STATES", 50)
-    cell = next(compute("rst"))
+    monkeypatch.setattr(assumptions, "MAX_STATES", 50)
+    cell = next(compute_cells("rst"))
     assert (cell.verdict, cell.note) == ("incomplete", "the limit of 50 states was reached")
 
 
@@ -187,22 +191,22 @@ class Failing(Model):
 def test_a_model_that_fails_without_faults_is_an_error(tmp_path):
     (tmp_path / "failing.py").write_text(FAILING)
     with pytest.raises(ModelError, match="division by zero"):
-        list(compute(f"{tmp_path / 'failing.py'}:Failing"))
+        list(compute_cells(f"{tmp_path / 'failing.py'}:Failing"))
 
 
 def test_ctrl_c_in_an_exploration_ends_the_computation(monkeypatch):
-    monkeypatch.setattr(assumptions, "examine", lambda *_, **__: found(INTERRUPTED))
+    monkeypatch.setattr(assumptions, "model_check", lambda *_, **__: make_result(INTERRUPTED))
     with pytest.raises(KeyboardInterrupt):
-        next(compute("rst"))
+        next(compute_cells("rst"))
 
 
-def test_a_table_survives_its_file_and_a_foreign_file_is_refused(tmp_path):
+def test_a_table_round_trips_and_a_malformed_file_is_refused(tmp_path):
     table = Table()
-    table.put([Cell("null", "loss", "stuck", BOUND, "Delivery", 2, True, "x"), Cell("ks", "fifo", "holds", BOUND)])
+    table.update([Cell("null", "loss", "stuck", BOUND, "Delivery", 2, True, "x"), Cell("ks", "fifo", "holds", BOUND)])
     file = tmp_path / "table.json"
     file.write_text(table.as_text())
     assert read_table(file).cells == table.cells
-    assert [cell.model for cell in read_table(file).ordered()] == ["ks", "null"]
+    assert [cell.model for cell in read_table(file).list_cells()] == ["ks", "null"]
     whole = json.loads(file.read_text())
     assert whole == table.as_json()
     damaged = ([], {}, whole | {"version": 9}, whole | {"cells": [{}]}, whole | {"cells": 1},
@@ -223,15 +227,15 @@ def test_the_json_has_the_declared_fields(kept):
 
 
 def test_the_printed_table_has_a_line_for_each_model_and_no_wrapped_head(kept):
-    lines = [line.plain for line in table_lines(kept)]
+    lines = [line.plain for line in format_assumptions(kept)]
     assert lines[0].split()[:3] == ["made", "for", "sends"]
     assert [line.split()[0] for line in lines[1 : 1 + len(CATALOG)]] == list(CATALOG)
     row = next(line for line in lines if line.split()[:1] == ["ks-differences"])
     assert row.split()[1:6] == ["fifo", "3/2", "multicast", "stuck", "4"]
 
 
-def test_the_command_shows_the_kept_table_without_computing(monkeypatch, capsys):
-    monkeypatch.setattr(assumptions, "compute", None)
+def test_the_command_shows_the_stored_table_without_computing(monkeypatch, capsys):
+    monkeypatch.setattr(assumptions, "compute_cells", None)
     assert run(["assumptions", "gk", "bss", "--json", "-"]) == 0
     cells = json.loads(capsys.readouterr().out)["cells"]
     assert [cell["model"] for cell in cells] == ["gk"] * len(SWITCHES) + ["bss"] * len(SWITCHES)
@@ -240,18 +244,18 @@ def test_the_command_shows_the_kept_table_without_computing(monkeypatch, capsys)
 def test_check_finds_a_cell_that_was_changed_by_hand(monkeypatch, capsys, tmp_path):
     assert run(["assumptions", "bss", "--check"]) == 0
     assert "0 of 9 computed cells differ" in capsys.readouterr().out
-    table = read_table(KEPT)
-    table.put([replace(table.cells["bss", "loss"], trace_length=2)])
+    table = read_table(STORED_TABLE)
+    table.update([replace(table.cells["bss", "loss"], trace_length=2)])
     (tmp_path / "changed.json").write_text(table.as_text())
-    monkeypatch.setattr(assumptions, "KEPT", tmp_path / "changed.json")
+    monkeypatch.setattr(assumptions, "STORED_TABLE", tmp_path / "changed.json")
     assert run(["assumptions", "bss", "--check"]) == 12
     assert "1 of 9 computed cells differ from the stored table: bss loss" in capsys.readouterr().out
 
 
-def test_a_model_that_the_kept_table_is_not_about_has_no_differences_from_it(monkeypatch, capsys, tmp_path):
+def test_a_user_model_is_not_compared_with_the_stored_table(monkeypatch, capsys, tmp_path):
     (tmp_path / "mine.py").write_text("from precede.models.bss import BSS\nclass Mine(BSS):\n    pass\n")
     mine = f"{tmp_path / 'mine.py'}:Mine"
-    monkeypatch.setattr(assumptions, "compute", lambda model, *_: iter([Cell(model, "loss", "holds", BOUND)]))
+    monkeypatch.setattr(assumptions, "compute_cells", lambda model, *_: iter([Cell(model, "loss", "holds", BOUND)]))
     assert run(["assumptions", mine, "--check"]) == 0
     out = capsys.readouterr().out
     assert "differ" not in out and "is not compared: the stored table has only built-in models" in " ".join(out.split())
@@ -266,7 +270,7 @@ def test_write_keeps_the_cells_of_other_models(tmp_path, capsys):
     table = read_table(target)
     assert table.models == ["bss", "null"]
     assert table.cells["null", "fifo"] == Cell("null", "fifo", "holds", Bounds(3, 1, channel="fifo"))
-    assert table.of("bss") == read_table(KEPT).of("bss")
+    assert table.get_row("bss") == read_table(STORED_TABLE).get_row("bss")
 
 
 def test_an_interrupted_command_shows_what_it_has_and_says_incomplete(monkeypatch, capsys):
@@ -274,7 +278,7 @@ def test_an_interrupted_command_shows_what_it_has_and_says_incomplete(monkeypatc
         yield Cell(model, "unordered", "holds", BOUND)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(assumptions, "compute", interrupted)
+    monkeypatch.setattr(assumptions, "compute_cells", interrupted)
     assert run(["assumptions", "ks", "rst", "--sends", "2"]) == 3
     out = capsys.readouterr().out
     assert "incomplete: interrupted" in out
@@ -301,8 +305,8 @@ def test_wrong_uses_end_before_anything_is_computed(monkeypatch, tmp_path, capsy
 
 def test_a_cell_that_holds_warns_of_a_blocked_sender(monkeypatch):
     monkeypatch.setattr(assumptions, "SWITCHES", {"crash": SWITCHES["crash"]})
-    (cell,) = compute("synchronous")
+    (cell,) = compute_cells("synchronous")
     monkeypatch.undo()
-    assert cell.verdict == "holds" and cell == read_table(KEPT).of("synchronous")["crash"]
-    lines = map(str, table_lines(Table({("synchronous", "crash"): cell})))
+    assert cell.verdict == "holds" and cell == read_table(STORED_TABLE).get_row("synchronous")["crash"]
+    lines = map(str, format_assumptions(Table({("synchronous", "crash"): cell})))
     assert "warning: synchronous (crash): a sender can be blocked for ever (SendProgress)" in lines

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from precede.checker.bounds import Bounds
-from precede.checker.calls import MOST_ALTERNATIVES, ModelCalls
+from precede.checker.calls import MAX_ALTERNATIVES, ModelCalls
 from precede.checker.errors import ModelError, UsageError
 from precede.checker.loading import LoadedModel, load_model
 from precede.models import Message, Model, Packet, Step, Steps
@@ -35,19 +35,19 @@ class Eager(Model):
         return Step((state[0], state[1] + 1), (), (packet.message,))
 
 
-def calls(model: Model, **bounds: Any) -> ModelCalls:
+def make_calls(model: Model, **bounds: Any) -> ModelCalls:
     return ModelCalls(LoadedModel("mine", model, {}, False), Bounds(**bounds))
 
 
-def broken(method: str, function: Any) -> ModelCalls:
-    return calls(type("Broken", (Eager,), {method: function})())
+def calls_with_method(method: str, function: Any) -> ModelCalls:
+    return make_calls(type("Broken", (Eager,), {method: function})())
 
 
 PACKET = Packet(1, 2, M, None)
 
 
-def test_the_three_calls() -> None:
-    mine = calls(Eager())
+def test_start_send_and_receive_return_the_models_steps() -> None:
+    mine = make_calls(Eager())
     assert mine.start(2) == (2, 0)
     (sent,) = mine.send((1, 0), M)
     assert [packet.to for packet in sent.packets] == [2, 3]
@@ -57,8 +57,8 @@ def test_the_three_calls() -> None:
 
 
 def test_none_and_nothing_yielded_both_mean_not_enabled() -> None:
-    assert broken("receive", lambda self, state, packet: None).receive((2, 0), PACKET) == ()
-    assert broken("send", lambda self, state, message: iter(())).send((1, 0), M) == ()
+    assert calls_with_method("receive", lambda self, state, packet: None).receive((2, 0), PACKET) == ()
+    assert calls_with_method("send", lambda self, state, message: iter(())).send((1, 0), M) == ()
 
 
 def test_equal_alternatives_are_one_and_the_order_is_kept() -> None:
@@ -66,7 +66,11 @@ def test_equal_alternatives_are_one_and_the_order_is_kept() -> None:
         for value in (7, 3, 7, 5, 3):
             yield Step((2, value), (), (packet.message,))
 
-    assert [step.state for step in broken("receive", receive).receive((2, 0), PACKET)] == [(2, 7), (2, 3), (2, 5)]
+    assert [step.state for step in calls_with_method("receive", receive).receive((2, 0), PACKET)] == [
+        (2, 7),
+        (2, 3),
+        (2, 5),
+    ]
 
 
 def sending(*packets: Packet) -> Any:
@@ -118,7 +122,7 @@ def changes_the_packet(self: Any, state: Any, packet: Packet) -> Steps:
     return Step(state, (), (packet.message,))
 
 
-def random_answer(self: Any, state: Any, packet: Packet) -> Steps:
+def random_result(self: Any, state: Any, packet: Packet) -> Steps:
     return Step((2, random.random()), (), (packet.message,))
 
 
@@ -174,9 +178,9 @@ WRONG_RECEIVES = {
     "a function": (receiving(Step((1, raises), (), (M,))), "holds a function, which is equal only to itself"),
     "too many": (
         lambda self, state, packet: (Step((2, n), (), (M,)) for n in itertools.count()),
-        f"more than {MOST_ALTERNATIVES} alternatives",
+        f"more than {MAX_ALTERNATIVES} alternatives",
     ),
-    "random": (random_answer, "receive gave two answers to the same call: it may use random numbers"),
+    "random": (random_result, "receive gave two answers to the same call: it may use random numbers"),
     "a counter": (lambda self, state, packet: Step((2, next(counter)), (), (M,)), "gave two answers to the same call"),
     "the address of the packet": (lambda self, state, packet: Step((2, id(packet)), (), (M,)), "gave two answers"),
     "an exception": (raises, "receive raised KeyError: 'no such\\nkey' ("),
@@ -188,7 +192,7 @@ WRONG_RECEIVES = {
 def test_a_send_that_breaks_the_contract(case: str) -> None:
     function, says = WRONG_SENDS[case]
     with pytest.raises(ModelError, match=re.escape(says)) as caught:
-        broken("send", function).send((1, 0), M)
+        calls_with_method("send", function).send((1, 0), M)
     assert str(caught.value).startswith("Broken.send ")
     assert "\n" not in str(caught.value)
     assert caught.value.exit_code == 75
@@ -198,14 +202,14 @@ def test_a_send_that_breaks_the_contract(case: str) -> None:
 def test_a_receive_that_breaks_the_contract(case: str) -> None:
     function, says = WRONG_RECEIVES[case]
     with pytest.raises(ModelError, match=re.escape(says)) as caught:
-        broken("receive", function).receive((2, 0), PACKET)
+        calls_with_method("receive", function).receive((2, 0), PACKET)
     assert str(caught.value).startswith("Broken.receive ")
     assert "\n" not in str(caught.value)
 
 
 def test_a_packet_or_state_that_is_changed_in_place() -> None:
     with pytest.raises(ModelError, match="receive changes the state or packet that it is given"):
-        broken("receive", changes_the_packet).receive((2, 0), PACKET._replace(control=Changing(1)))
+        calls_with_method("receive", changes_the_packet).receive((2, 0), PACKET._replace(control=Changing(1)))
 
 
 @pytest.mark.parametrize(
@@ -221,17 +225,17 @@ def test_a_packet_or_state_that_is_changed_in_place() -> None:
 )
 def test_a_start_that_breaks_the_contract(start: Any, says: str) -> None:
     with pytest.raises(ModelError, match=re.escape(says)):
-        broken("start", start).start(1)
+        calls_with_method("start", start).start(1)
 
 
 @pytest.mark.parametrize("facts", [3, {1}, {(1, 2)}, {((1, 1), 9)}, {((1, "x"), 2)}, [[(1, 1), 2]]])
 def test_facts_of_the_wrong_shape(facts: Any) -> None:
     with pytest.raises(ModelError, match=r"facts .*: give "):
-        broken("state_facts", lambda self, state: facts).facts_of_state((1, 0))
+        calls_with_method("state_facts", lambda self, state: facts).facts_of_state((1, 0))
 
 
 def test_the_equality_of_a_state_is_never_used() -> None:
-    assert isinstance(broken("start", lambda self, me, processes: Incomparable()).start(1), Incomparable)
+    assert isinstance(calls_with_method("start", lambda self, me, processes: Incomparable()).start(1), Incomparable)
 
 
 def test_an_exception_names_the_file_and_the_line(tmp_path: Path) -> None:
@@ -270,17 +274,17 @@ OWN = Message(1, 1, frozenset({1, 2}))
 
 
 def test_at_send_the_senders_own_copy_is_received_in_the_same_step() -> None:
-    (step,) = calls(Eager(), self_addressed="at-send").send((1, 0), OWN)
+    (step,) = make_calls(Eager(), self_addressed="at-send").send((1, 0), OWN)
     assert (step.state, [packet.to for packet in step.packets], step.delivered) == ((1, 1), [2], (OWN,))
-    (step,) = calls(Eager(), self_addressed="network").send((1, 0), OWN)
+    (step,) = make_calls(Eager(), self_addressed="network").send((1, 0), OWN)
     assert (step.state, [packet.to for packet in step.packets], step.delivered) == ((1, 0), [1, 2], ())
 
 
 def test_at_send_a_send_whose_own_copy_would_wait_leaves_it_in_transit() -> None:
     waiting = type("Waiting", (Eager,), {"receive": lambda self, state, packet: None})()
-    (step,) = calls(waiting, self_addressed="at-send").send((1, 0), OWN)
+    (step,) = make_calls(waiting, self_addressed="at-send").send((1, 0), OWN)
     assert ([packet.to for packet in step.packets], step.delivered) == ([1, 2], ())
-    assert calls(waiting, self_addressed="at-send").send((1, 0), M) != ()
+    assert make_calls(waiting, self_addressed="at-send").send((1, 0), M) != ()
 
 
 def test_a_reading_that_forbids_self_addressed_messages() -> None:
@@ -289,13 +293,13 @@ def test_a_reading_that_forbids_self_addressed_messages() -> None:
     ModelCalls(load_model("rst", ["RST-3b"]), Bounds(self_addressed="network"))
 
 
-def test_a_self_addressed_that_raises_is_the_models_mistake() -> None:
+def test_an_exception_in_self_addressed_is_a_model_error() -> None:
     model = type("Broken", (Eager,), {"self_addressed": property(lambda self: 1 / 0)})()
     with pytest.raises(ModelError, match=r"Broken\.self_addressed raised ZeroDivisionError"):
-        calls(model, self_addressed="network")
+        make_calls(model, self_addressed="network")
 
 
-def test_what_a_model_prints_goes_to_standard_error(capsys: pytest.CaptureFixture[str]) -> None:
-    broken("start", lambda self, me, processes: print("said") or me).start(1)  # type: ignore[func-returns-value]
+def test_a_models_output_goes_to_standard_error(capsys: pytest.CaptureFixture[str]) -> None:
+    calls_with_method("start", lambda self, me, processes: print("said") or me).start(1)  # type: ignore[func-returns-value]
     out, err = capsys.readouterr()
     assert (out, err) == ("", "said\nsaid\n")

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from judged_claims import false_claims, holds, judged
+from judged_claims import evaluate_claims, false_claims, holds
 from precede.checker.claims import baselines
 from precede.checker.claims.registry import CLAIMS
 from precede.checker.history import Past, Sent
@@ -22,23 +22,23 @@ from precede.models.bss_groups import BSSGroups
 from precede.models.differential_clocks import DifferentialClocks
 from precede.models.psync import Psync, PsyncState
 from precede.models.psync_requests import PsyncRequests
-from reference_explorer import Found, explored
+from reference_explorer import StateGraph, explored
 
 TRIANGLE = (frozenset({1, 2}), frozenset({2, 3}), frozenset({1, 3}))
-OWN = tuple(id for id, claim in CLAIMS.items() if claim.judge.__module__ == baselines.__name__)
+BASELINE_CLAIMS = tuple(id for id, claim in CLAIMS.items() if claim.judge.__module__ == baselines.__name__)
 
 
 def claims_of(name: str) -> tuple[str, ...]:
-    return tuple(id for id in OWN if name in CLAIMS[id].models)
+    return tuple(id for id in BASELINE_CLAIMS if name in CLAIMS[id].models)
 
 
 @cache
-def found(model: Model, **bounds: Any) -> Found:
+def explore_cached(model: Model, **bounds: Any) -> StateGraph:
     return explored(model, **bounds)
 
 
 def test_which_claims_there_are() -> None:
-    assert set(OWN) == {
+    assert set(BASELINE_CLAIMS) == {
         *("C-B-4", "C-B-4-msg", "C-B-4-rebuilt"),
         *("C-B-5", "C-B-5-msg"),
         *("C-BSS-1", "C-BSS-2", "C-BSS-2-rebuilt"),
@@ -47,7 +47,7 @@ def test_which_claims_there_are() -> None:
     }
 
 
-HOLDING: list[Any] = [
+HOLDING_CASES: list[Any] = [
     pytest.param("differential-clocks", DifferentialClocks(), {"sends": 3}, marks=pytest.mark.sweep),
     ("differential-clocks", DifferentialClocks(rebuilt="b"), {"sends": 3, "channel": "unordered"}),
     ("bss-groups", BSSGroups(), {"sends": 3, "dests": "unicast"}),
@@ -69,15 +69,15 @@ HOLDING: list[Any] = [
 
 
 @pytest.mark.sweep("birman-joseph-BirmanJoseph(carried='c')-{'sends': 3, 'dests': 'unicast', 'channel': 'fifo'}")
-@pytest.mark.parametrize(("name", "model", "bounds"), HOLDING, ids=lambda value: str(value))
+@pytest.mark.parametrize(("name", "model", "bounds"), HOLDING_CASES, ids=lambda value: str(value))
 def test_the_claims_hold(name: str, model: Model, bounds: dict[str, Any]) -> None:
-    results = judged(model, found(model, **bounds), *claims_of(name))
+    results = evaluate_claims(model, explore_cached(model, **bounds), *claims_of(name))
     assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == {}
     assert results
     assert all(result.asked >= 24 for result in results.values())
 
 
-BROKEN: list[Any] = [
+REFUTED_CASES: list[Any] = [
     (
         "differential-clocks",
         DifferentialClocks(counter="b"),
@@ -106,9 +106,11 @@ BROKEN: list[Any] = [
 
 
 @pytest.mark.sweep("birman-joseph-BirmanJoseph(carried='c')-{'sends': 2}-{'C-BJ-1': 3}")
-@pytest.mark.parametrize(("name", "model", "bounds", "false"), BROKEN, ids=lambda value: str(value))
-def test_what_breaks_them(name: str, model: Model, bounds: dict[str, Any], false: dict[str, int]) -> None:
-    assert false_claims(model, found(model, **bounds), *claims_of(name)) == false
+@pytest.mark.parametrize(("name", "model", "bounds", "false"), REFUTED_CASES, ids=lambda value: str(value))
+def test_other_readings_and_channels_refute_the_expected_claims(
+    name: str, model: Model, bounds: dict[str, Any], false: dict[str, int]
+) -> None:
+    assert false_claims(model, explore_cached(model, **bounds), *claims_of(name)) == false
 
 
 M1, M2, M3 = (Message(p, 1, frozenset({1, 2, 3}) - {p}) for p in (1, 2, 3))
@@ -136,9 +138,9 @@ def test_c_ps_2_asks_for_every_delivery_of_a_message_that_all_follow() -> None:
 
 
 def test_c_ps_2_is_not_vacuous() -> None:
-    views = {local.state for g in found(Psync(), sends=3).states for local in g.locals}
+    views = {local.state for g in explore_cached(Psync(), sends=3).states for local in g.locals}
     graphs = [(state.G, m) for state in views for m, _ in state.G]  # type: ignore[attr-defined]
-    followed = [{follower.sender for follower in baselines.followers(G, m)} | {m.sender} for G, m in graphs]
+    followed = [{follower.sender for follower in baselines.descendants(G, m)} | {m.sender} for G, m in graphs]
     assert {1, 2, 3} in followed
 
 

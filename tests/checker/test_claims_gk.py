@@ -11,56 +11,56 @@ from typing import Any
 
 import pytest
 
-from judged_claims import claims_in, false_claims, holds, judged
+from judged_claims import claims_in, evaluate_claims, false_claims, holds
 from precede.checker.claims import gk, gk_events
 from precede.checker.claims.gk_events import (
     Clocks,
     Event,
-    WeakPairs,
-    clocks,
-    just_sent,
+    FalseCausality,
+    event_clocks,
     known_events,
     known_pasts,
+    measure_false_causality,
+    past_after_send,
     semantic_past,
-    weak_pairs,
 )
 from precede.checker.history import Past, Sent
 from precede.models import Message
 from precede.models.gk import GK
-from reference_explorer import Found, explored
-from scripted_run import followed, receive, send
+from reference_explorer import StateGraph, explored
+from scripted_run import receive, run_script, send
 
 IDS = claims_in(gk)
-FIGURE_3 = {"L1": 2, "PR1": 3, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3, "L4-msg-own": 1}
+FALSE_IN_FIGURE_3 = {"L1": 2, "PR1": 3, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3, "L4-msg-own": 1}
 """The claims that are false for Figure 3, each with the length of a shortest counterexample."""
 REPAIRED = GK(own_message="d", vectors="c", internal_step="b")
-NEVER = {"L1": 2, "L4-msg-own": 1}
+ALWAYS_FALSE = {"L1": 2, "L4-msg-own": 1}
 """Claims false under every reading: Lemma 1 at deliveries, and Lemma 4 at E6 with the message that E7 counts later."""
 UNICAST: dict[str, Any] = {"sends": 3, "dests": "unicast"}
 
 
 @cache
-def found(model: GK, *bounds: tuple[str, Any]) -> Found:
+def explore_cached(model: GK, *bounds: tuple[str, Any]) -> StateGraph:
     return explored(model, **dict(bounds))
 
 
-def false(model: GK, **bounds: Any) -> dict[str, int]:
-    results = false_claims(model, found(model, *bounds.items()), *IDS)
+def refuted_claims(model: GK, **bounds: Any) -> dict[str, int]:
+    results = false_claims(model, explore_cached(model, *bounds.items()), *IDS)
     return {id.removeprefix("C-GK-"): depth for id, depth in results.items()}
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("dests", ["unicast", "broadcast"])
 def test_figure_3(dests: str) -> None:
-    results = judged(GK(), found(GK(), ("sends", 3), ("dests", dests)), *IDS)
-    assert {id[5:]: result.false_after for id, result in results.items() if result.false_after} == FIGURE_3
+    results = evaluate_claims(GK(), explore_cached(GK(), ("sends", 3), ("dests", dests)), *IDS)
+    assert {id[5:]: result.false_after for id, result in results.items() if result.false_after} == FALSE_IN_FIGURE_3
     assert all(result.asked > 160 for result in results.values() if result.false_after is None)
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("dests", ["unicast", "broadcast"])
 def test_all_lemmas_hold_when_prev_gets_the_message_and_copies_carry_both_vectors(dests: str) -> None:
-    assert false(REPAIRED, sends=3, dests=dests) == NEVER | {"SZ": 1}
+    assert refuted_claims(REPAIRED, sends=3, dests=dests) == ALWAYS_FALSE | {"SZ": 1}
 
 
 @pytest.mark.parametrize(
@@ -82,7 +82,7 @@ def test_all_lemmas_hold_when_prev_gets_the_message_and_copies_carry_both_vector
     ids=str,
 )
 def test_other_readings(readings: dict[str, str], others: dict[str, int]) -> None:
-    assert false(GK(**readings), **UNICAST) == FIGURE_3 | others
+    assert refuted_claims(GK(**readings), **UNICAST) == FALSE_IN_FIGURE_3 | others
 
 
 @pytest.mark.sweep
@@ -94,8 +94,8 @@ def test_other_readings(readings: dict[str, str], others: dict[str, int]) -> Non
     ],
 )
 def test_both_vectors_without_the_message_in_prev(readings: dict[str, str], others: dict[str, int]) -> None:
-    expected = NEVER | {"SZ": 1, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3} | others
-    assert false(GK(vectors="c", **readings), **UNICAST) == expected
+    expected = ALWAYS_FALSE | {"SZ": 1, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3} | others
+    assert refuted_claims(GK(vectors="c", **readings), **UNICAST) == expected
 
 
 @pytest.mark.sweep
@@ -110,7 +110,7 @@ def test_both_vectors_without_the_message_in_prev(readings: dict[str, str], othe
 )
 def test_lemmas_3_and_4_need_a_step_at_internal_events(letter: str, others: dict[str, int]) -> None:
     model = GK(own_message="d", vectors="c", internal_step=letter, internal_events=1, chained=1)
-    assert false(model, sends=2, dests="unicast") == NEVER | {"SZ": 1} | others
+    assert refuted_claims(model, sends=2, dests="unicast") == ALWAYS_FALSE | {"SZ": 1} | others
 
 
 def test_without_vectors_on_copies_more_than_MC_is_enforced() -> None:
@@ -121,10 +121,10 @@ def test_without_vectors_on_copies_more_than_MC_is_enforced() -> None:
     )  # fmt: skip
     for letter, asked in (("a", 1), ("b", 1), ("c", 0)):
         model = GK(vectors=letter)
-        before = followed(model, *script).state.locals[0]
-        after = followed(model, *script, send(1, 3, depends_on=1)).state.locals[0]
+        before = run_script(model, *script).state.locals[0]
+        after = run_script(model, *script, send(1, 3, depends_on=1)).state.locals[0]
         event = Message(1, 2, frozenset({3}))
-        (control,) = gk.attached(model, before.state, event, after.past)
+        (control,) = gk.attached_controls(model, before.state, event, after.past)
         assert control.SP[1][2] == asked
         values = {"model": model, "process": 1, "before": before.state, "event": event, "past": after.past}
         assert holds("C-GK-FC", **values) == (letter == "c")
@@ -134,10 +134,10 @@ def test_an_older_message_of_the_same_fifo_channel_is_no_extra_wait() -> None:
     """The last send of 1 takes 1.2 along, which is outside MC and goes to the same process before it."""
     script = (send(1, 2), send(1, 3), receive(2, 1, 1), send(2, 1, depends_on=1), receive(1, 2, 1))
     model = GK()
-    before = followed(model, *script).state.locals[0]
-    after = followed(model, *script, send(1, 3, depends_on=1)).state.locals[0]
+    before = run_script(model, *script).state.locals[0]
+    after = run_script(model, *script, send(1, 3, depends_on=1)).state.locals[0]
     event = Message(1, 3, frozenset({3}))
-    (control,) = gk.attached(model, before.state, event, after.past)
+    (control,) = gk.attached_controls(model, before.state, event, after.past)
     assert control.SP[0] == (0, 1, 1)
     assert holds("C-GK-FC", model=model, process=1, before=before.state, event=event, past=after.past)
 
@@ -159,9 +159,9 @@ def test_claims_about_the_definition_fail_for_another_MCV(
     past = Past().after_send(Message(1, 1, frozenset({2})), 0).after_send(Message(1, 2, frozenset({3})), 1)
 
     def other(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
-        return clocks(process, past) if definition == 4 else (*clocks(process, past)[:-1], Clocks(ECV, MCV))
+        return event_clocks(process, past) if definition == 4 else (*event_clocks(process, past)[:-1], Clocks(ECV, MCV))
 
-    monkeypatch.setattr(gk, "clocks", other)
+    monkeypatch.setattr(gk, "event_clocks", other)
     ids = ("P1", "L1", "L1-sends", "D45", "DS")
     assert {id for id in ids if not holds(f"C-GK-{id}", process=1, past=past)} == set(broken.split())
 
@@ -169,11 +169,11 @@ def test_claims_about_the_definition_fail_for_another_MCV(
 def test_definition_4_asks_about_events_of_all_processes(monkeypatch: pytest.MonkeyPatch) -> None:
     """They would differ if event 2 of 2 depended on one of 1 without depending on its own delivery."""
     past = triangle(1, 0)
-    assert clocks(2, past, 4) == clocks(2, past, 5)
+    assert event_clocks(2, past, 4) == event_clocks(2, past, 5)
     monkeypatch.setattr(gk_events, "semantic_past", lambda process, past, number: {(1, 2)} if process == 2 else set())
-    clocks.cache_clear()
-    assert [clocks(2, past, definition)[-1].MCV for definition in (4, 5)] == [{1: 2, 2: 2}, {}]
-    clocks.cache_clear()
+    event_clocks.cache_clear()
+    assert [event_clocks(2, past, definition)[-1].MCV for definition in (4, 5)] == [{1: 2, 2: 2}, {}]
+    event_clocks.cache_clear()
 
 
 def test_MCV_must_not_decrease() -> None:
@@ -198,21 +198,21 @@ def triangle(b: int, c: int) -> Past:
 @pytest.mark.parametrize(
     ("b", "c", "depends_on", "MCV", "pairs"),
     [
-        (0, 0, set(), {}, WeakPairs(0, 5)),
-        (0, 1, {(1, 2), (2, 1)}, {1: 2, 2: 2}, WeakPairs(3, 3)),
-        (1, 0, set(), {1: 2}, WeakPairs(0, 3)),
-        (1, 1, {(1, 1), (1, 2), (2, 1)}, {1: 2, 2: 2}, WeakPairs(0, 0)),
+        (0, 0, set(), {}, FalseCausality(0, 5)),
+        (0, 1, {(1, 2), (2, 1)}, {1: 2, 2: 2}, FalseCausality(3, 3)),
+        (1, 0, set(), {1: 2}, FalseCausality(0, 3)),
+        (1, 1, {(1, 1), (1, 2), (2, 1)}, {1: 2, 2: 2}, FalseCausality(0, 0)),
     ],
 )
-def test_the_triangle(b: int, c: int, depends_on: set[Event], MCV: dict[int, int], pairs: WeakPairs) -> None:
+def test_the_triangle(b: int, c: int, depends_on: set[Event], MCV: dict[int, int], pairs: FalseCausality) -> None:
     past = triangle(b, c)
     assert semantic_past(2, past, 2) == depends_on
-    assert clocks(2, past)[-1] == Clocks({1: 2, 2: 2}, MCV)
-    assert weak_pairs(2, past) == pairs
+    assert event_clocks(2, past)[-1] == Clocks({1: 2, 2: 2}, MCV)
+    assert measure_false_causality(2, past) == pairs
 
 
-def test_the_vectors_and_the_pairs_are_those_of_the_closed_relations() -> None:
-    states = found(GK(deliveries="b"), ("sends", 2)).states
+def test_vectors_and_pairs_match_the_transitive_closures() -> None:
+    states = explore_cached(GK(deliveries="b"), ("sends", 2)).states
     for process, past in {(p, local.past) for state in states for p, local in enumerate(state.locals, 1)}:
         events = known_events(process, past)
         happened, depends = closures(process, past)
@@ -220,9 +220,9 @@ def test_the_vectors_and_the_pairs_are_those_of_the_closed_relations() -> None:
             assert known.depends_on == {a for a, b in depends if b == event}
             before = [q for q, _ in {a for a, b in happened if b == event} | {event}]
             assert {q: before.count(q) for q in before} == known.clocks.ECV
-        MCV = clocks(process, past)[-1].MCV
+        MCV = event_clocks(process, past)[-1].MCV
         inside = {(a, b) for a, b in happened - depends if all(p <= MCV.get(q, 0) for q, p in (a, b))}
-        assert weak_pairs(process, past) == WeakPairs(len(inside), len(happened - depends))
+        assert measure_false_causality(process, past) == FalseCausality(len(inside), len(happened - depends))
 
 
 def closures(process: int, past: Past) -> tuple[set[tuple[Event, Event]], set[tuple[Event, Event]]]:
@@ -233,12 +233,12 @@ def closures(process: int, past: Past) -> tuple[set[tuple[Event, Event]], set[tu
             happened |= {((q, number - 1), (q, number))} if number > 1 else set()
             depends |= {((q, event.depends_on), (q, number))} if event.depends_on else set()
             if event.kind == "delivery" and event.sent:
-                message = (event.sent.message.sender, len(just_sent(event.sent).events))
+                message = (event.sent.message.sender, len(past_after_send(event.sent).events))
                 happened, depends = happened | {(message, (q, number))}, depends | {(message, (q, number))}
-    return closed(happened), closed(depends)
+    return transitive_closure(happened), transitive_closure(depends)
 
 
-def closed(relation: set[tuple[Event, Event]]) -> set[tuple[Event, Event]]:
+def transitive_closure(relation: set[tuple[Event, Event]]) -> set[tuple[Event, Event]]:
     while more := {(a, d) for a, b in relation for c, d in relation if b == c} - relation:
         relation = relation | more
     return relation

@@ -10,33 +10,33 @@ from functools import cache
 
 import pytest
 
-from judged_claims import claims_in, false_claims, holds, judged
+from judged_claims import claims_in, evaluate_claims, false_claims, holds
 from precede.checker.claims import jang
 from precede.checker.history import Past, Sent
 from precede.models import Message, Packet
 from precede.models.jang import Jang, JangControl, JangState
-from reference_explorer import Found, explored
+from reference_explorer import StateGraph, explored
 
 IDS = claims_in(jang)
-FALSE = {"C-J-B1": 3, "C-J-I4": 4}
+FALSE_CLAIMS = {"C-J-B1": 3, "C-J-I4": 4}
 """The claims that are false under the default reading, each with the length of a shortest counterexample."""
 
 
 @cache
-def found(model: Jang, **bounds: object) -> Found:
+def explore_cached(model: Jang, **bounds: object) -> StateGraph:
     return explored(model, **({"processes": 3, "sends": 2} | bounds))
 
 
 @pytest.mark.sweep
 def test_all_but_two_claims_hold_with_three_multicasts() -> None:
-    results = judged(Jang(), found(Jang(), sends=3), *IDS)
-    assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == FALSE
-    assert all(result.asked > 40 for id, result in results.items() if id not in FALSE)
+    results = evaluate_claims(Jang(), explore_cached(Jang(), sends=3), *IDS)
+    assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == FALSE_CLAIMS
+    assert all(result.asked > 40 for id, result in results.items() if id not in FALSE_CLAIMS)
 
 
 @pytest.mark.sweep
 def test_all_but_two_claims_hold_with_three_unicasts() -> None:
-    assert false_claims(Jang(), found(Jang(), sends=3, dests="unicast"), *IDS) == FALSE
+    assert false_claims(Jang(), explore_cached(Jang(), sends=3, dests="unicast"), *IDS) == FALSE_CLAIMS
 
 
 @pytest.mark.sweep("model10-false10", "model5-false5")
@@ -68,22 +68,22 @@ def test_all_but_two_claims_hold_with_three_unicasts() -> None:
 )
 def test_readings_break_the_claims_about_what_they_change(model: Jang, false: set[str]) -> None:
     """Two multicasts, where B1 can only be broken by J-2c, and R6 by what keeps empty tuples and has R6."""
-    others = [id for id in IDS if id not in FALSE]
-    assert set(false_claims(model, found(model), *others)) == false
+    others = [id for id in IDS if id not in FALSE_CLAIMS]
+    assert set(false_claims(model, explore_cached(model), *others)) == false
 
 
 @pytest.mark.parametrize(("model", "steps"), [(Jang(struck="b"), 2), (Jang(own_messages="b"), 2)])
 def test_constraints_are_lost_with_messages_to_oneself(model: Jang, steps: int) -> None:
-    runs = found(model, processes=2, self_addressed="network")
+    runs = explore_cached(model, processes=2, self_addressed="network")
     assert false_claims(model, runs, "C-J-I1", "C-J-I2") == {"C-J-I1": 3, "C-J-I2": steps}
-    assert false_claims(Jang(), found(Jang(), processes=2, self_addressed="network"), "C-J-I1", "C-J-I2") == {}
+    assert false_claims(Jang(), explore_cached(Jang(), processes=2, self_addressed="network"), "C-J-I1", "C-J-I2") == {}
 
 
 @pytest.mark.parametrize(
     ("own", "in_state", "in_copy"), [pytest.param("network", 2, 3, marks=pytest.mark.sweep), ("at-send", 2, 3)]
 )
 def test_a_component_has_more_tuples_where_messages_go_to_oneself(own: str, in_state: int, in_copy: int) -> None:
-    runs = found(Jang(), processes=2, sends=3, self_addressed=own)
+    runs = explore_cached(Jang(), processes=2, sends=3, self_addressed=own)
     sizes = false_claims(Jang(), runs, "C-J-B1", "C-J-B1-nonempty", "C-J-B1-msg")
     assert sizes["C-J-B1"] == in_state and sizes["C-J-B1-msg"] == in_copy
     assert ("C-J-B1-nonempty" in sizes) == (own == "network")
@@ -101,16 +101,16 @@ def test_b1_fails_because_s5_comes_after_s3() -> None:
 
 def test_a_duplicate_does_not_make_dlv_say_too_much() -> None:
     """DLV goes back (J-5a), which costs Delivery, but not C-J-I1."""
-    runs = found(Jang(), processes=2, sends=3, duplicates=1)
+    runs = explore_cached(Jang(), processes=2, sends=3, duplicates=1)
     assert "Delivery" in runs.violated
     assert false_claims(Jang(), runs, "C-J-I1") == {}
 
 
-NOTHING = Past()
+EMPTY_PAST = Past()
 M1, M2 = Message(1, 1, frozenset({2, 3})), Message(1, 2, frozenset({3}))
-AFTER_M1 = NOTHING.after_send(M1)
+AFTER_M1 = EMPTY_PAST.after_send(M1)
 AFTER_BOTH = AFTER_M1.after_send(M2)
-AT_2 = NOTHING.after_delivery(Sent(M1, NOTHING), 2)
+AT_2 = EMPTY_PAST.after_delivery(Sent(M1, EMPTY_PAST), 2)
 
 
 @pytest.mark.parametrize(
@@ -125,7 +125,7 @@ AT_2 = NOTHING.after_delivery(Sent(M1, NOTHING), 2)
     ],
 )
 def test_types_of_redundant_information(fact: jang.Fact, process: int, past: Past, type: int | None) -> None:
-    assert jang.type_of(fact, process, past) == type
+    assert jang.redundancy_type(fact, process, past) == type
 
 
 @pytest.mark.parametrize(
@@ -143,7 +143,7 @@ def test_types_of_redundant_information(fact: jang.Fact, process: int, past: Pas
             {
                 "model": Jang(),
                 "packet": Packet(1, 2, M1, JangControl(frozenset({(2, 1, frozenset({3}))}), frozenset())),
-                "past": NOTHING,
+                "past": EMPTY_PAST,
             },
         ),
         (
@@ -167,13 +167,15 @@ def test_r6_removes_and_the_claim_about_it_looks_at_unicasts_alone() -> None:
     before = JangState(1, 1, frozenset({(1, 1, frozenset({2}))}), (0, 0))
     copy = Packet(2, 1, Message(2, 1, frozenset({1})), JangControl(frozenset({(1, 1, frozenset())}), frozenset()))
     for dests, true in ((frozenset({2}), False), (frozenset({2, 3}), True)):
-        past = NOTHING.after_send(to_2._replace(dests=dests))
+        past = EMPTY_PAST.after_send(to_2._replace(dests=dests))
         assert holds("C-J-I4", model=Jang(), before=before, event=copy, past=past) == true
 
 
 @pytest.mark.parametrize("first", [True, False])
-def test_a_delivery_before_what_its_copy_names_breaks_i2(first: bool) -> None:
+def test_a_delivery_before_its_listed_predecessor_refutes_i2(first: bool) -> None:
     before = JangState(3, 0, frozenset(), (1, 0, 0))
     copy = Packet(1, 3, M2, JangControl(frozenset(), frozenset({(1, 1)})))
-    past = (NOTHING.after_delivery(Sent(M1, NOTHING), 3) if first else NOTHING).after_delivery(Sent(M2, AFTER_M1), 3)
+    past = (EMPTY_PAST.after_delivery(Sent(M1, EMPTY_PAST), 3) if first else EMPTY_PAST).after_delivery(
+        Sent(M2, AFTER_M1), 3
+    )
     assert holds("C-J-I2", model=Jang(), process=3, before=before, event=copy, past=past) == first

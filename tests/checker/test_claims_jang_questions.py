@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
-from judged_claims import claims_in, false_claims, holds, judged, levels, objects
+from judged_claims import claim_arguments, claims_in, evaluate_claims, false_claims, holds, levels
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.claims import jang_proofs, jang_removals, jang_sizes
-from precede.checker.claims.jang_removals import Removal, removals
-from precede.checker.claims.jang_sizes import Bytes, Counted, core, dependents
+from precede.checker.claims.jang_removals import Removal, find_removals
+from precede.checker.claims.jang_sizes import ByteSizes, DependentCounts, core_bytes, count_dependents
 from precede.checker.engine import explore
 from precede.checker.history import Past, Sent
 from precede.checker.loading import LoadedModel
@@ -23,18 +23,18 @@ from precede.checker.scenario import parse_scenario, scripted_bounds
 from precede.models import Message, Packet
 from precede.models.chains_two import ChainsTwo
 from precede.models.jang import Jang, JangControl, JangState
-from reference_explorer import Found, explored
+from reference_explorer import StateGraph, explored
 
 REMOVALS, PROOFS, SIZES = (claims_in(module) for module in (jang_removals, jang_proofs, jang_sizes))
 
 
 @cache
-def found(model: Jang, **bounds: Any) -> Found:
+def explore_cached(model: Jang, **bounds: Any) -> StateGraph:
     return explored(model, **({"processes": 3, "sends": 3} | bounds))
 
 
-def false(model: Jang, ids: tuple[str, ...], **bounds: Any) -> dict[str, int]:
-    results = false_claims(model, found(model, **bounds), *ids)
+def refuted_claims(model: Jang, ids: tuple[str, ...], **bounds: Any) -> dict[str, int]:
+    results = false_claims(model, explore_cached(model, **bounds), *ids)
     return {id.removeprefix("C-J-"): steps for id, steps in results.items()}
 
 
@@ -44,24 +44,24 @@ def false(model: Jang, ids: tuple[str, ...], **bounds: Any) -> dict[str, int]:
     [pytest.param({}, {"F3-free": 2, "R2-R6": 5}, marks=pytest.mark.sweep), ({"dests": "unicast"}, {"F3-free": 3})],
     ids=str,
 )
-def test_what_holds(bounds: dict[str, str], wrong: dict[str, int]) -> None:
+def test_only_the_expected_claims_are_false(bounds: dict[str, str], wrong: dict[str, int]) -> None:
     """An empty tuple has 4 bytes where its sender id is free. R6 also removes what this process has replaced itself,
     and what comes back to it on a copy."""
     ids = (*REMOVALS, *PROOFS, *SIZES)
-    results = judged(Jang(), found(Jang(), **bounds), *ids)
+    results = evaluate_claims(Jang(), explore_cached(Jang(), **bounds), *ids)
     assert {id[4:]: r.false_after for id, r in results.items() if r.false_after is not None} == wrong
     assert all(result.asked >= 120 for result in results.values() if result.false_after is None)
 
 
-def tally(model: Jang, **bounds: Any) -> Counter[tuple[str, int | None]]:
+def count_removals(model: Jang, **bounds: Any) -> Counter[tuple[str, int | None]]:
     """(step, type) -> the facts removed, over all distinct local steps."""
     needs = {"process", "before", "event", "past"}
     steps = {
         tuple(values[name] for name in ("process", "before", "event", "past"))
-        for level in levels(found(model, **bounds))
-        for _, values in objects(needs, level, found(model, **bounds))
+        for level in levels(explore_cached(model, **bounds))
+        for _, values in claim_arguments(needs, level, explore_cached(model, **bounds))
     }
-    return Counter((removal.step, removal.type) for step in steps for removal in removals(model, *step))
+    return Counter((removal.step, removal.type) for step in steps for removal in find_removals(model, *step))
 
 
 @pytest.mark.parametrize(
@@ -79,7 +79,7 @@ def tally(model: Jang, **bounds: Any) -> Counter[tuple[str, int | None]]:
 def test_which_step_removes_which_type(bounds: dict[str, Any], expected: dict[str, dict[int, int]]) -> None:
     """J-15, 3 sends: the facts removed in all distinct local steps, by step and type. No redundant fact is left
     (C-J-R3), and a fact is redundant only where it is of one of the types."""
-    assert tally(Jang(), **bounds) == {
+    assert count_removals(Jang(), **bounds) == {
         (step, type): count for step, types in expected.items() for type, count in types.items()
     }
 
@@ -99,7 +99,7 @@ def test_which_step_removes_which_type(bounds: dict[str, Any], expected: dict[st
 )
 def test_where_a_step_is_missing_another_one_removes_its_type(model: Jang, wrong: dict[str, int]) -> None:
     """2 multicasts: R8 what R6 leaves, R6 what R4 leaves."""
-    assert false(model, (*REMOVALS, *PROOFS), sends=2) == wrong
+    assert refuted_claims(model, (*REMOVALS, *PROOFS), sends=2) == wrong
 
 
 COPY = Packet(
@@ -112,27 +112,29 @@ COPY = Packet(
 )
 
 
-def test_what_a_copy_has() -> None:
+def test_counts_and_bytes_of_one_packet() -> None:
     """Three tuples, one of them empty, and one pair: 3 * 4 + 3 * 2 + 6 bytes."""
-    assert dependents(COPY) == Counted(tuples=3, pairs=4, nonempty=2)
-    assert core(COPY) == Bytes(free=24, per_tuple=30, per_sender=28)
+    assert count_dependents(COPY) == DependentCounts(tuples=3, pairs=4, nonempty=2)
+    assert core_bytes(COPY) == ByteSizes(free=24, per_tuple=30, per_sender=28)
 
 
 @pytest.mark.sweep
 def test_sizes_of_all_copies() -> None:
     """J-20: the sums over the distinct copies of 3 multicasts, and the largest."""
-    copies = [values["packet"] for values in copies_of(found(Jang()))]
-    counted = [dependents(packet) for packet in copies]
+    copies = [values["packet"] for values in copies_of(explore_cached(Jang()))]
+    counted = [count_dependents(packet) for packet in copies]
     assert (len(copies), [sum(column) for column in zip(*counted, strict=True)]) == (876, [1416, 1932, 258])
-    sizes = [core(packet) for packet in copies]
+    sizes = [core_bytes(packet) for packet in copies]
     assert [sum(column) for column in zip(*sizes, strict=True)] == [9276, 12108, 12060]
     assert [max(column) for column in zip(*sizes, strict=True)] == [22, 26, 26]
 
 
-def copies_of(found: Found) -> list[dict[str, Any]]:
+def copies_of(found: StateGraph) -> list[dict[str, Any]]:
     """The distinct copies with the past before their sends."""
     return list(
-        {tuple(v.items()): v for level in levels(found) for _, v in objects({"packet", "past"}, level, found)}.values()
+        {
+            tuple(v.items()): v for level in levels(found) for _, v in claim_arguments({"packet", "past"}, level, found)
+        }.values()
     )
 
 
@@ -141,8 +143,8 @@ def test_a_removal_says_its_type() -> None:
     first, second = (Message(1, number, frozenset({2})) for number in (1, 2))
     step: Any = Jang().send(Jang().start(1, 3), first)
     past = Past().after_send(first).after_send(second)
-    assert list(removals(Jang(), 1, step.state, second, past)) == [Removal("S2", ((1, 1), 2), 4)]
-    assert [removal.type for removal in removals(Jang(), 1, step.state, second, Past())] == [None]
+    assert list(find_removals(Jang(), 1, step.state, second, past)) == [Removal("S2", ((1, 1), 2), 4)]
+    assert [removal.type for removal in find_removals(Jang(), 1, step.state, second, Past())] == [None]
 
 
 def test_the_steps_of_the_proofs_by_hand() -> None:
@@ -161,7 +163,7 @@ def test_the_steps_of_the_proofs_by_hand() -> None:
 
 
 @pytest.mark.parametrize("between", [0, 1, 2, 3, 4])
-def test_each_length_of_a_chain_is_told_apart(between: int) -> None:
+def test_the_claims_distinguish_each_chain_length(between: int) -> None:
     """1 sends to the last process, then along the others to it: n messages on the way. The algorithm for chains of two
     messages keeps the claims up to C-J-T1-1, and here breaks those for longer chains than it looks at."""
     last = between + 2

@@ -10,7 +10,7 @@ from functools import cache
 
 import pytest
 
-from judged_claims import claims_in, false_claims, holds, judged
+from judged_claims import claims_in, evaluate_claims, false_claims, holds
 from precede.checker.claims import ks
 from precede.checker.claims.registry import CLAIMS
 from precede.checker.history import Past
@@ -20,7 +20,7 @@ from precede.models.ks_complement import KSComplement
 from precede.models.ks_differences import KSDifferences
 from precede.models.ks_hardware import KSHardware
 from precede.models.ks_lookahead import KSLookahead
-from reference_explorer import Found, explored
+from reference_explorer import StateGraph, explored
 
 
 def claims_of(model: str) -> tuple[str, ...]:
@@ -28,18 +28,18 @@ def claims_of(model: str) -> tuple[str, ...]:
 
 
 @cache
-def found(model: KS, **bounds: object) -> Found:
+def explore_cached(model: KS, **bounds: object) -> StateGraph:
     return explored(model, **bounds)
 
 
-FALSE = {"C-KS-IMPL-literal": 2}
+FALSE_CLAIMS = {"C-KS-IMPL-literal": 2}
 """Section 4.2 as printed: when 1.2 covers 1.1, the entry of 1.1 is deleted."""
 
 
 @pytest.mark.sweep
 def test_all_claims_but_the_literal_one_hold_with_three_multicasts() -> None:
-    results = judged(KS(), found(KS()), *claims_of("ks"))
-    assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == FALSE
+    results = evaluate_claims(KS(), explore_cached(KS()), *claims_of("ks"))
+    assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == FALSE_CLAIMS
     assert all(result.asked > 40 for result in results.values() if result.false_after is None)
 
 
@@ -47,9 +47,9 @@ def test_all_claims_but_the_literal_one_hold_with_three_multicasts() -> None:
 @pytest.mark.parametrize("self_addressed", [pytest.param("network", marks=pytest.mark.sweep), "at-send"])
 def test_with_self_addressed_messages_fixed_points_need_not_be_concurrent(self_addressed: str) -> None:
     """KS-18b: of two messages of a process to itself, the second is sent before the first is delivered."""
-    of = found(KS(), processes=2, self_addressed=self_addressed)
+    of = explore_cached(KS(), processes=2, self_addressed=self_addressed)
     others = {"C-KS-FP": 3} if self_addressed == "network" else {}
-    assert false_claims(KS(), of, *claims_of("ks")) == FALSE | others
+    assert false_claims(KS(), of, *claims_of("ks")) == FALSE_CLAIMS | others
 
 
 @pytest.mark.parametrize(
@@ -73,29 +73,29 @@ def test_with_self_addressed_messages_fixed_points_need_not_be_concurrent(self_a
     ],
     ids=str,
 )
-def test_what_breaks_the_claims(readings: dict[str, str], false: dict[str, int]) -> None:
+def test_other_readings_refute_the_expected_claims(readings: dict[str, str], false: dict[str, int]) -> None:
     """KS-2a, KS-10b, c and d, KS-6c, KS-32b, with 3 multicasts."""
     model = KS(**readings)
     expected = {f"C-KS-{name}": steps for name, steps in false.items()}
-    assert false_claims(model, found(model), *expected, "C-KS-L6", "C-KS-IMPL", "C-KS-T3") == expected
+    assert false_claims(model, explore_cached(model), *expected, "C-KS-L6", "C-KS-IMPL", "C-KS-T3") == expected
 
 
 @pytest.mark.sweep
 def test_the_literal_statement_needs_all_empty_entries() -> None:
     """Section 4.2 as printed holds only where no empty entry is deleted (KS-10c)."""
-    assert false_claims(KS(null_entries="c"), found(KS(null_entries="c")), *FALSE) == {}
+    assert false_claims(KS(null_entries="c"), explore_cached(KS(null_entries="c")), *FALSE_CLAIMS) == {}
 
 
 @pytest.mark.sweep
 def test_removing_the_receiver_from_log_drops_facts_that_a_copy_brings() -> None:
     """KS-34b with self-addressed messages in the network, 2 processes."""
     model = KS(removal="b")
-    false = false_claims(model, found(model, processes=2, self_addressed="network"), *claims_of("ks"))
+    false = false_claims(model, explore_cached(model, processes=2, self_addressed="network"), *claims_of("ks"))
     lost = {"C-KS-T3": 3, "C-KS-L6": 4, "C-KS-IMPL": 4, "C-KS-C1": 4, "C-KS-T4": 5}
     assert {id: false.get(id) for id in lost} == lost
 
 
-def state(LOG: Entries) -> KSState:
+def make_state(LOG: Entries) -> KSState:
     return KSState(1, 0, (0,) * 3, frozenset(LOG.items()))
 
 
@@ -107,23 +107,23 @@ def test_the_sizes_of_section_6_2() -> None:
     many = {(1, t): empty for t in range(1, 5)}
     for id, LOG, expected in (("S2", full, False), ("S2", fits, True), ("S1", full, True), ("S1", many, False)):
         copy = Packet(2, 1, Message(2, 1, frozenset({1})), frozenset(LOG.items()))
-        assert holds(f"C-KS-{id}", state=state(LOG)) is expected
-        assert holds(f"C-KS-{id}-msg", before=state({}), event=copy) is expected
-        assert holds(f"C-KS-{id}-msg", before=state({}), event=copy.message)
+        assert holds(f"C-KS-{id}", state=make_state(LOG)) is expected
+        assert holds(f"C-KS-{id}-msg", before=make_state({}), event=copy) is expected
+        assert holds(f"C-KS-{id}-msg", before=make_state({}), event=copy.message)
 
 
 def test_initial_entries_are_no_messages() -> None:
-    assert holds("C-KS-L3", state=state({(1, 0): frozenset()}), past=Past())
-    assert not holds("C-KS-L3", state=state({(1, 1): frozenset()}), past=Past())
+    assert holds("C-KS-L3", state=make_state({(1, 0): frozenset()}), past=Past())
+    assert not holds("C-KS-L3", state=make_state({(1, 1): frozenset()}), past=Past())
 
 
 @pytest.mark.sweep
 def test_the_logs_of_hardware_multicast_are_those_of_ks() -> None:
     """C-KS-V1; with KS-10b what a copy says of other processes is no longer exact."""
     model = KSHardware()
-    assert false_claims(model, found(model), *claims_of("ks-hardware")) == FALSE
+    assert false_claims(model, explore_cached(model), *claims_of("ks-hardware")) == FALSE_CLAIMS
     model = KSHardware(null_entries="b")
-    assert false_claims(model, found(model), "C-KS-V1") == {"C-KS-V1": 5}
+    assert false_claims(model, explore_cached(model), "C-KS-V1") == {"C-KS-V1": 5}
 
 
 @pytest.mark.sweep
@@ -138,18 +138,18 @@ def test_the_logs_of_hardware_multicast_are_those_of_ks() -> None:
 def test_half_of_n_bounds_an_entry_and_not_a_sender(letter: str, false: dict[str, int]) -> None:
     """C-KS-S4: two entries of one sender may name two of three processes."""
     model = KSComplement(counted=letter)
-    assert false_claims(model, found(model), "C-KS-S4", "C-KS-T7-msg") == false
+    assert false_claims(model, explore_cached(model), "C-KS-S4", "C-KS-T7-msg") == false
 
 
 @pytest.mark.sweep
 def test_the_lookahead_loses_required_facts() -> None:
     """C-KS-V2."""
     for model, false in ((KSLookahead(), {}), (KSLookahead(ahead="a"), {"C-KS-V2": 4})):
-        assert false_claims(model, found(model), "C-KS-V2") == false
+        assert false_claims(model, explore_cached(model), "C-KS-V2") == false
 
 
 @pytest.mark.sweep
 def test_leaving_out_duplicates_needs_their_removals() -> None:
     """C-KS-V4, FIFO channels."""
     for model, false in ((KSDifferences(), {}), (KSDifferences(duplicates="a"), {"C-KS-V4": 5})):
-        assert false_claims(model, found(model), "C-KS-V4") == false
+        assert false_claims(model, explore_cached(model), "C-KS-V4") == false

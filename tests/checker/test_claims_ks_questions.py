@@ -11,40 +11,40 @@ from functools import cache
 
 import pytest
 
-from judged_claims import claims_in, false_claims, holds, judged
+from judged_claims import claims_in, evaluate_claims, false_claims, holds
 from precede.checker.claims import ks_conditions, ks_entries, ks_steps
-from precede.checker.claims.ks_conditions import necessary, sufficient, sufficient_as_printed
+from precede.checker.claims.ks_conditions import demanded_facts, demanded_facts_as_printed, forbidden_facts
 from precede.checker.history import Past, Sent
 from precede.models import Message
 from precede.models.ks import KS, FrozenEntries, Id, KSState
-from reference_explorer import Found, explored
+from reference_explorer import StateGraph, explored
 
 IDS = claims_in(ks_conditions, ks_entries, ks_steps)
-PRINTED = {"SUF-printed": 2, "SUF-msg-printed": 3, "SUF-order-printed": 2, "SUF-complement-printed": 1}
+FALSE_AS_PRINTED = {"SUF-printed": 2, "SUF-msg-printed": 3, "SUF-order-printed": 2, "SUF-complement-printed": 1}
 """KS-11a: 1 sends to 2. The fact is neither required nor forbidden; delivered, it is both."""
-NEWER = {"SND3-newer": 2, "SND3-newer-T3": 2}
+FALSE_IF_NEWER_LOSES = {"SND3-newer": 2, "SND3-newer-T3": 2}
 """KS-12a: 1 sends to 2 twice."""
-HEADERS = {"T7-headers": 2, "T7-headers-msg": 2}
+FALSE_FOR_HEADERS = {"T7-headers": 2, "T7-headers-msg": 2}
 """KS-17b, without the newest entry of each sender: the delivery of 1.1 at 2 leaves an empty one."""
-BETWEEN = {"L7-between": 1, "L7-RCV3": 2, "L7-RCV4": 3}
+FALSE_BETWEEN_SUBSTEPS = {"L7-between": 1, "L7-RCV3": 2, "L7-RCV4": 3}
 """KS-21: between SND(4) and SND(5) and between RCV(3) and RCV(5) there are empty entries that are not the newest."""
 
 
 @cache
-def found(model: KS, **bounds: object) -> Found:
+def explore_cached(model: KS, **bounds: object) -> StateGraph:
     return explored(model, **bounds)
 
 
-def false(model: KS, **bounds: object) -> dict[str, int]:
-    results = false_claims(model, found(model, **bounds), *IDS)
+def refuted_claims(model: KS, **bounds: object) -> dict[str, int]:
+    results = false_claims(model, explore_cached(model, **bounds), *IDS)
     return {id.removeprefix("C-KS-"): steps for id, steps in results.items()}
 
 
 @pytest.mark.sweep
 def test_three_multicasts() -> None:
-    results = judged(KS(), found(KS()), *IDS)
+    results = evaluate_claims(KS(), explore_cached(KS()), *IDS)
     wrong = {id.removeprefix("C-KS-"): r.false_after for id, r in results.items() if r.false_after is not None}
-    assert wrong == PRINTED | NEWER | HEADERS | BETWEEN
+    assert wrong == FALSE_AS_PRINTED | FALSE_IF_NEWER_LOSES | FALSE_FOR_HEADERS | FALSE_BETWEEN_SUBSTEPS
     assert all(result.asked > 200 for result in results.values() if result.false_after is None)
 
 
@@ -64,9 +64,12 @@ def test_three_multicasts() -> None:
     ],
     ids=str,
 )
-def test_what_breaks_the_others(readings: dict[str, str], others: dict[str, int]) -> None:
+def test_other_readings_refute_further_claims(readings: dict[str, str], others: dict[str, int]) -> None:
     """KS-2a, KS-10b, c and d, KS-6c, with 3 multicasts."""
-    assert false(KS(**readings)) == PRINTED | NEWER | HEADERS | BETWEEN | others
+    assert (
+        refuted_claims(KS(**readings))
+        == FALSE_AS_PRINTED | FALSE_IF_NEWER_LOSES | FALSE_FOR_HEADERS | FALSE_BETWEEN_SUBSTEPS | others
+    )
 
 
 class NewerLoses(KS):
@@ -90,17 +93,17 @@ def test_conditions_by_hand() -> None:
     """1 sends 1.1 to 2 and 3, then 1.2 to 3: the fact about 1.1 and 3 is covered, and about 2 it is required."""
     first, second = Message(1, 1, frozenset({2, 3})), Message(1, 2, frozenset({3}))
     past = Past().after_send(first).after_send(second)
-    assert necessary(past) == {((1, 1), 3)}
-    assert sufficient(past) == {((1, 1), 2), ((1, 2), 3)} == past.required()
-    assert sufficient_as_printed(past) == frozenset()
+    assert forbidden_facts(past) == {((1, 1), 3)}
+    assert demanded_facts(past) == {((1, 1), 2), ((1, 2), 3)} == past.required()
+    assert demanded_facts_as_printed(past) == frozenset()
     at_2 = Past().after_delivery(Sent(first, Past()), 2)
-    assert sufficient_as_printed(at_2) == {((1, 1), 2)} == necessary(at_2)
+    assert demanded_facts_as_printed(at_2) == {((1, 1), 2)} == forbidden_facts(at_2)
 
 
 EMPTY = frozenset[int]()
 
 
-def state(*LOG: tuple[Id, frozenset[int]]) -> KSState:
+def make_state(*LOG: tuple[Id, frozenset[int]]) -> KSState:
     entries: FrozenEntries = frozenset(LOG)
     return KSState(1, 1, (0, 0, 0), entries)
 
@@ -117,4 +120,4 @@ def state(*LOG: tuple[Id, frozenset[int]]) -> KSState:
 def test_entries_by_hand(LOG: tuple[tuple[Id, frozenset[int]], ...], expected: bool) -> None:
     """After 1.1 to 2."""
     past = Past().after_send(Message(1, 1, frozenset({2})))
-    assert holds("C-KS-T7-entries", state=state(*LOG), past=past) is expected
+    assert holds("C-KS-T7-entries", state=make_state(*LOG), past=past) is expected

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from judged_claims import claims_in, false_claims, holds, judged
+from judged_claims import claims_in, evaluate_claims, false_claims, holds
 from precede.checker.claims import sa
 from precede.checker.claims.registry import CLAIMS
 from precede.checker.history import Past
@@ -22,18 +22,18 @@ from precede.models import Message, Packet, Signal
 from precede.models.rst import RST, RSTState
 from precede.models.sa import SA, SAState
 from precede.models.sa_matrix import column, entries, nonzero
-from reference_explorer import Found, explored
+from reference_explorer import StateGraph, explored
 
 IDS = tuple(id for id in claims_in(sa) if "sa" in CLAIMS[id].models)
 UNICASTS = {"sends": 4, "dests": "unicast"}
 
 
 @cache
-def found(model: Any, **bounds: Any) -> Found:
+def explore_cached(model: Any, **bounds: Any) -> StateGraph:
     return explored(model, **({"processes": 3, "sends": 3} | bounds))
 
 
-def false_at_extras(model: SA, found: Found) -> set[str]:
+def refuted_by_extra_messages(model: SA, found: StateGraph) -> set[str]:
     """The claims about steps that some receipt of an extra message makes false."""
     steps = {
         (state.locals[p - 1].state, action[1].packet, after.locals[p - 1].state)
@@ -49,11 +49,13 @@ def false_at_extras(model: SA, found: Found) -> set[str]:
         for id, names in about_steps.items()
         if "event" in names
         for before, event, after in steps
-        if not holds(id, **{name: value for name, value in values(model, before, event, after) if name in names})
+        if not holds(
+            id, **{name: value for name, value in step_arguments(model, before, event, after) if name in names}
+        )
     }
 
 
-def values(model: SA, before: Any, event: Any, after: Any) -> list[tuple[str, Any]]:
+def step_arguments(model: SA, before: Any, event: Any, after: Any) -> list[tuple[str, Any]]:
     return [("model", model), ("process", after.i), ("before", before), ("event", event), ("after", after)]
 
 
@@ -61,15 +63,15 @@ def values(model: SA, before: Any, event: Any, after: Any) -> list[tuple[str, An
 @pytest.mark.parametrize("K", [0, 2])
 def test_the_claims_hold_with_three_multicasts(K: int) -> None:
     """K = n + 1, which three processes do not exceed, and K = n - 1."""
-    results = judged(SA(K=K), found(SA(K=K)), *IDS)
+    results = evaluate_claims(SA(K=K), explore_cached(SA(K=K)), *IDS)
     assert {id for id, result in results.items() if result.false_after is not None} == set()
     assert all(result.asked > 200 for result in results.values())
-    assert K == 0 or false_at_extras(SA(K=K), found(SA(K=K))) == set()
+    assert K == 0 or refuted_by_extra_messages(SA(K=K), explore_cached(SA(K=K))) == set()
 
 
 @pytest.mark.sweep
 def test_the_claims_hold_with_four_unicasts() -> None:
-    assert false_claims(SA(K=2), found(SA(K=2), **UNICASTS), *IDS) == {}
+    assert false_claims(SA(K=2), explore_cached(SA(K=2), **UNICASTS), *IDS) == {}
 
 
 @pytest.mark.parametrize(
@@ -89,7 +91,7 @@ def test_the_claims_hold_with_four_unicasts() -> None:
 )
 def test_what_readings_break(readings: dict[str, Any], false: dict[str, int]) -> None:
     """With the steps of a shortest run. K = 1 is n - 2."""
-    assert false_claims(SA(**readings), found(SA(**readings)), *IDS) == false
+    assert false_claims(SA(**readings), explore_cached(SA(**readings)), *IDS) == false
 
 
 @pytest.mark.sweep("{'extras_counted': 'c'}-{'C-SA-P5'}")
@@ -104,13 +106,13 @@ def test_what_readings_break(readings: dict[str, Any], false: dict[str, int]) ->
 def test_what_readings_break_at_extra_messages(readings: dict[str, Any], false: set[str]) -> None:
     """SA-15: an extra message that carries all of M is not merged, so M does not imply it."""
     model = SA(K=2, **readings)
-    assert false_at_extras(model, found(model)) == false
+    assert refuted_by_extra_messages(model, explore_cached(model)) == false
 
 
 @pytest.mark.sweep
 def test_a_delivery_of_the_own_messages_out_of_order() -> None:
     model = SA(K=9, own_column="b")
-    false = false_claims(model, found(model, processes=2, self_addressed="network"), *IDS)
+    false = false_claims(model, explore_cached(model, processes=2, self_addressed="network"), *IDS)
     assert false == {"C-SA-COL": 1, "C-SA-L2": 3, "C-SA-P5-user": 5}
 
 
@@ -142,19 +144,19 @@ def test_proposition_1_and_the_pigeonhole_fail_when_columns_are_misread(monkeypa
 @pytest.mark.sweep
 def test_n_entries_are_enough_for_a_column_with_two() -> None:
     """The own column is zero, so n - 1 columns share the entries."""
-    matrices = {local.state.M for state in found(SA(K=9)).states for local in state.locals}
+    matrices = {local.state.M for state in explore_cached(SA(K=9)).states for local in state.locals}
     assert {nonzero(column(M, j)) for M in matrices if entries(M) == 3 for j in (1, 2, 3)} == {0, 1, 2}
     assert all(max(nonzero(column(M, j)) for j in (1, 2, 3)) == 2 for M in matrices if entries(M) >= 3)
 
 
 @pytest.mark.sweep
 def test_in_rst_the_own_column_is_deliv() -> None:
-    assert false_claims(RST(), found(RST()), "C-SA-COL-rst") == {}
+    assert false_claims(RST(), explore_cached(RST()), "C-SA-COL-rst") == {}
     zero = ((0, 0), (0, 0))
     assert not holds("C-SA-COL-rst", process=1, state=RSTState(1, zero, (0, 1)))
 
 
-def test_mutated_values_are_found_out() -> None:
+def test_mutated_values_refute_the_claims() -> None:
     model, zero = SA(K=9), ((0, 0, 0),) * 3
     past = Past().after_send(Message(1, 1, frozenset({2})))
     one = ((0, 1, 0), (0, 0, 0), (0, 0, 0))
@@ -169,14 +171,14 @@ def test_mutated_values_are_found_out() -> None:
     after = step[0].state
     for id in ("C-SA-L2", "C-SA-L3", "C-SA-P5"):
         names = set(inspect.signature(CLAIMS[id].judge).parameters)
-        given = dict(values(model, SAState(3, zero, (0, 0, 0)), packet, after))
+        given = dict(step_arguments(model, SAState(3, zero, (0, 0, 0)), packet, after))
         assert holds(id, **{name: given[name] for name in names})
     lost = {"model": model, "process": 3, "event": packet, "after": after._replace(DELIV=(0, 0, 0))}
     assert not holds("C-SA-P5", **lost)
     assert not holds("C-SA-COL", process=2, state=state._replace(M=one))
 
 
-def test_steps_that_are_not_the_model_s_own_are_not_judged() -> None:
+def test_claims_skip_steps_that_combine_a_send_and_a_delivery() -> None:
     """An own copy that is delivered at its send."""
     model = SA(K=9, own_column="c")
-    assert false_claims(model, found(model, processes=2, self_addressed="at-send"), *IDS) == {}
+    assert false_claims(model, explore_cached(model, processes=2, self_addressed="at-send"), *IDS) == {}

@@ -8,26 +8,26 @@ from typing import Any
 
 import pytest
 
-from judged_claims import claims_in, false_claims, holds, judged
+from judged_claims import claims_in, evaluate_claims, false_claims, holds
 from precede.checker.claims import sa_sizes
-from precede.checker.claims.sa_sizes import bitmap, grouped, triples
+from precede.checker.claims.sa_sizes import bitmap_bytes, grouped_bytes, triples_bytes
 from precede.models import Message, Packet
 from precede.models.sa import SA
 from precede.models.sa_matrix import Matrix
-from reference_explorer import Found, explored
+from reference_explorer import StateGraph, explored
 
 SIZES = claims_in(sa_sizes)
 
 
 @cache
-def found(model: SA, **bounds: Any) -> Found:
+def explore_cached(model: SA, **bounds: Any) -> StateGraph:
     return explored(model, **({"processes": 3, "sends": 3} | bounds))
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("K", [0, 2])
 def test_all_encodings_are_linear_at_three_processes(K: int) -> None:
-    results = judged(SA(K=K), found(SA(K=K)), *SIZES)
+    results = evaluate_claims(SA(K=K), explore_cached(SA(K=K)), *SIZES)
     assert {id for id, result in results.items() if result.false_after is not None} == set()
     assert all(result.asked > 200 for result in results.values())
 
@@ -39,7 +39,7 @@ ROW: Matrix = ((0, 1, 1, 1), (0, 0, 0, 0), (2, 1, 0, 2), (0, 0, 0, 0))
 @pytest.mark.parametrize(("M", "sizes"), [(ONE_EACH, (24, 24, 14)), (ROW, (48, 28, 26)), (((0,) * 3,) * 3, (0, 0, 2))])
 def test_encodings_by_hand(M: Matrix, sizes: tuple[int, int, int]) -> None:
     """ROW: 2 + 4 + 3 * 2 bytes for the first row, 2 + 4 + 2 * 2 and one exception of 6 for the third."""
-    assert (triples(M), grouped(M), bitmap(M)) == sizes
+    assert (triples_bytes(M), grouped_bytes(M), bitmap_bytes(M)) == sizes
 
 
 @pytest.mark.parametrize(("n", "linear"), [(32, True), (33, False), (40, False)])
@@ -70,4 +70,4 @@ def test_one_entry_in_a_bitmap(n: int, smaller: bool) -> None:
 @pytest.mark.sweep
 def test_the_merge_brings_back_what_a_send_has_zeroed() -> None:
     """SA-10, 3 multicasts without extra messages: the constraint returns with a copy that was sent before."""
-    assert false_claims(SA(K=9), found(SA(K=9)), "C-SA-back") == {"C-SA-back": 5}
+    assert false_claims(SA(K=9), explore_cached(SA(K=9)), "C-SA-back") == {"C-SA-back": 5}

@@ -8,19 +8,19 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.engine import Limits
-from precede.checker.exploration import examine
+from precede.checker.exploration import model_check
 from precede.checker.loading import load_model
 from precede.checker.properties import select_properties
-from precede.checker.question import Question, Search
+from precede.checker.question import Problem, SearchOptions
 from precede.checker.report import result_lines
-from precede.checker.result import Judged
+from precede.checker.result import EventCounts
 from precede.checker.scenario import parse_scenario, scripted_bounds
 
-HERE = Path(__file__).parents[1] / "common" / "mistaken_models"
+MISTAKEN_MODELS = Path(__file__).parents[1] / "common" / "mistaken_models"
 ENGINES = ("states", "histories")
 
 
-def explored(spec, *, properties=(), script=None, **options):
+def check_model(spec, *, properties=(), script=None, **options):
     """The result for 2 sends among 3 processes, or for a scenario."""
     loaded = load_model(spec)
     faults = {name: options.pop(name) for name in ("duplicates", "losses", "crashes") if name in options}
@@ -30,14 +30,14 @@ def explored(spec, *, properties=(), script=None, **options):
         scenario = parse_scenario(script, "script")
         bounds = scripted_bounds(scenario, bounds)
     chosen = select_properties(properties, loaded.model, spec, faulty=any(bounds.faults))
-    return examine(
-        Question(
+    return model_check(
+        Problem(
             ModelCalls(loaded, bounds),
             bounds,
             chosen,
             scenario=scenario,
             limits=options.pop("limits", None),
-            search=Search(**options),
+            search=SearchOptions(**options),
         )
     )
 
@@ -47,8 +47,8 @@ def verdicts(result):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_model_that_delivers_nothing_is_not_in_causal_order(engine):
-    result = explored(f"{HERE}/deaf.py:Deaf", engine=engine)
+def test_causal_order_is_incomplete_if_nothing_is_delivered(engine):
+    result = check_model(f"{MISTAKEN_MODELS}/deaf.py:Deaf", engine=engine)
     assert (result.verdict, result.exit_code) == ("incomplete", 3)
     assert verdicts(result) == {"CausalOrder": "incomplete", "Integrity": "incomplete"}
     assert result.judged.sends and not result.judged.deliveries
@@ -57,61 +57,61 @@ def test_a_model_that_delivers_nothing_is_not_in_causal_order(engine):
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_model_that_delivers_nothing_violates_delivery(engine):
-    result = explored(f"{HERE}/deaf.py:Deaf", properties=("Delivery", "NoNeedlessDelay"), engine=engine)
+    result = check_model(f"{MISTAKEN_MODELS}/deaf.py:Deaf", properties=("Delivery", "NoNeedlessDelay"), engine=engine)
     assert verdicts(result)["NoNeedlessDelay"] == "violated"
 
 
 @pytest.mark.parametrize("name", ["Mute", "ForgotReturn"])
-def test_where_nothing_is_sent_nothing_is_judged(name):
-    result = explored(f"{HERE}/deaf.py:{name}")
+def test_every_property_is_incomplete_if_nothing_is_sent(name):
+    result = check_model(f"{MISTAKEN_MODELS}/deaf.py:{name}")
     assert set(verdicts(result).values()) == {"incomplete"} and result.exit_code == 3
-    assert result.judged == Judged(0, 0, 0)
+    assert result.judged == EventCounts(0, 0, 0)
     assert all(f"{name}.send has no `return` that gives a step" in p.note for p in result.properties)
 
 
-def test_states_and_packets_are_judged_without_deliveries():
-    own = tuple(f"{HERE}/deaf.py:{name}" for name in ("knows_itself", "is_empty"))
-    assert set(verdicts(explored(f"{HERE}/deaf.py:Deaf", properties=own)).values()) == {"holds"}
-    assert set(verdicts(explored(f"{HERE}/deaf.py:Mute", properties=own)).values()) == {"incomplete"}
+def test_state_and_packet_properties_need_no_deliveries():
+    own = tuple(f"{MISTAKEN_MODELS}/deaf.py:{name}" for name in ("knows_itself", "is_empty"))
+    assert set(verdicts(check_model(f"{MISTAKEN_MODELS}/deaf.py:Deaf", properties=own)).values()) == {"holds"}
+    assert set(verdicts(check_model(f"{MISTAKEN_MODELS}/deaf.py:Mute", properties=own)).values()) == {"incomplete"}
 
 
 @pytest.mark.parametrize("model", ["ks", "jang", "oracle"])
 def test_both_engines_count_the_same_sends_and_deliveries(model):
-    by_states, by_histories = (explored(model, engine=engine) for engine in ENGINES)
+    by_states, by_histories = (check_model(model, engine=engine) for engine in ENGINES)
     # 9 first sends, 27 second ones of the same process, 36 of one that delivered the first; 4 copies of 3 messages
-    assert by_states.judged == by_histories.judged == Judged(sends=72, deliveries=96, steps=216)
+    assert by_states.judged == by_histories.judged == EventCounts(sends=72, deliveries=96, steps=216)
 
 
-def test_faults_put_integrity_at_risk():
-    assert verdicts(explored("ks"))  == {
+def test_faults_add_integrity_to_the_default_properties():
+    assert verdicts(check_model("ks"))  == {
         "CausalOrder": "holds", "Delivery": "holds", "NoNeedlessDelay": "holds", "Minimality": "holds",
     }  # fmt: skip
-    doubled = explored("ks", duplicates=1)
+    doubled = check_model("ks", duplicates=1)
     assert verdicts(doubled)["Integrity"] == "violated" and doubled.exit_code == 12
 
 
 @pytest.mark.parametrize("name", ["Hold", "Restless"])
 def test_a_state_is_not_stuck_while_the_script_has_a_send_to_come(name):
     script = "processes 3\nm1: 1 -> 3\nm2: 2 -> 3\n"
-    in_order = explored(f"{HERE}/hold.py:{name}", script=script + "arrive at 3: m1, m2\n")
+    in_order = check_model(f"{MISTAKEN_MODELS}/hold.py:{name}", script=script + "arrive at 3: m1, m2\n")
     assert verdicts(in_order)["Delivery"] == "holds"
-    overtaken = explored(f"{HERE}/hold.py:{name}", script=script)  # m2 arrives first, so nothing frees m1
+    overtaken = check_model(f"{MISTAKEN_MODELS}/hold.py:{name}", script=script)  # m2 arrives first, so nothing frees m1
     (delivery,) = (p for p in overtaken.properties if p.name == "Delivery")
     assert delivery.verdict == "violated" and delivery.trace_length >= 4
 
 
-def test_a_send_that_no_script_asks_for_frees_nothing():
-    (delivery,) = explored(f"{HERE}/hold.py:Hold", properties=("Delivery",)).properties
+def test_without_a_scenario_optional_sends_do_not_prevent_a_deadlock():
+    (delivery,) = check_model(f"{MISTAKEN_MODELS}/hold.py:Hold", properties=("Delivery",)).properties
     assert (delivery.verdict, delivery.trace_length) == ("violated", 2)
 
 
 @pytest.mark.parametrize("options", [{}, {"order": "dfs"}, {"keep": "fingerprints"}, {"order": "random", "seed": 1}])
 def test_the_depth_is_that_of_the_farthest_state_found(options):
-    result = explored("null", properties=("CausalOrder",), engine="states", **options)
+    result = check_model("null", properties=("CausalOrder",), engine="states", **options)
     (order,) = result.properties
     assert not result.complete and result.depth >= order.trace_length
 
 
 def test_the_depth_of_a_search_that_a_limit_ends():
-    found = explored("ks", engine="states", limits=Limits(states=2))
+    found = check_model("ks", engine="states", limits=Limits(states=2))
     assert (found.distinct_states, found.depth) == (10, 1)

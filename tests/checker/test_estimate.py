@@ -14,11 +14,11 @@ from precede.checker import programs
 from precede.checker.cli import run
 from precede.checker.engine import Limits
 from precede.checker.estimate import Forecast, forecast, small_searches
-from precede.checker.estimate.extrapolation import Estimate, extrapolated
-from precede.checker.estimate.wording import NO_ESTIMATE, estimate_lines
+from precede.checker.estimate.extrapolation import Estimate, extrapolate_count
+from precede.checker.estimate.wording import NO_ESTIMATE, format_estimate
 from precede.checker.portable import free_memory
 from precede.checker.progress import Progress
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 
 GIB = 2**30
 NODE = f"{sys.executable} {Path(programs.__file__).parent / 'examples' / 'node.py'}"
@@ -38,17 +38,17 @@ def at_once(monkeypatch):
 
 
 @pytest.mark.parametrize("name", COUNTS)
-def test_four_sends_give_the_count_for_six_within_a_sixth(name):
-    assert extrapolated(COUNTS[name][:4], 6) == pytest.approx(COUNTS[name][5], rel=1 / 6)
+def test_extrapolating_from_four_sends_to_six_errs_by_at_most_a_sixth(name):
+    assert extrapolate_count(COUNTS[name][:4], 6) == pytest.approx(COUNTS[name][5], rel=1 / 6)
 
 
 def test_time_and_memory_are_scaled_from_the_search_so_far(monkeypatch):
     """After 10 s and 1 GiB this search has a tenth of its 50,456,316 states and 130,509,756 transitions."""
-    monkeypatch.setattr(forecast, "PAUSE", 600)
-    monkeypatch.setattr(forecast, "SHARE", 0.02)
+    monkeypatch.setattr(forecast, "MAX_PAUSE", 600)
+    monkeypatch.setattr(forecast, "TIME_SHARE", 0.02)
     monkeypatch.setattr(forecast, "free_memory", lambda: 100 * GIB)
     lines = []
-    watching = Forecast(ask("rst", sends=6), lines.append)
+    watching = Forecast(build_problem("rst", sends=6), lines.append)
     watching(Progress(1, 0, 1, 0, 0.0, 0, "states"))
     watching(Progress(5_045_631, 13_050_975, 1, 9, 10.0, GIB, "states"))
     assert watching.said == pytest.approx((100, 10 * GIB, 2.42, 4), rel=0.1) and len(lines) == 1
@@ -57,8 +57,8 @@ def test_time_and_memory_are_scaled_from_the_search_so_far(monkeypatch):
 
 
 def test_a_short_search_makes_no_small_searches(monkeypatch):
-    monkeypatch.setattr(forecast, "small_search", None)
-    watching = Forecast(ask("rst", sends=5), pytest.fail)
+    monkeypatch.setattr(forecast, "run_small_search", None)
+    watching = Forecast(build_problem("rst", sends=5), pytest.fail)
     for seconds in (0.0, 1.0, 4.9):
         watching(Progress(1000, 1000, 1, 1, seconds, GIB, "states"))
 
@@ -82,14 +82,16 @@ def test_the_estimate_is_on_standard_error_and_changes_no_result(arguments, at_o
 
     result, said = checked()
     assert said.startswith("precede: estimate: about ")
-    monkeypatch.setattr(forecast, "FIRST_AFTER", float("inf"))
+    monkeypatch.setattr(forecast, "FIRST_DELAY", float("inf"))
     assert checked() == (result, "")
 
 
 def test_ctrl_c_during_a_small_search_stops_the_real_one(at_once, capsys, monkeypatch):
-    size_of, signals = small_searches.size_of, [signal.SIGINT]
+    size_of, signals = small_searches.measure_progress, [signal.SIGINT]
     monkeypatch.setattr(
-        small_searches, "size_of", lambda *given: (signals and signal.raise_signal(signals.pop())) or size_of(*given)
+        small_searches,
+        "measure_progress",
+        lambda *given: (signals and signal.raise_signal(signals.pop())) or size_of(*given),
     )
     assert run(["check", "rst", "--engine", "states"]) == 3
     assert "interrupted" in capsys.readouterr().out
@@ -111,15 +113,17 @@ def test_without_a_smaller_search_there_is_no_estimate(at_once, capsys):
     ],
 )
 def test_a_limit_that_may_be_reached_is_named(room, limits, warning):
-    question = replace(ask("rst"), limits=limits)
-    first, *rest = estimate_lines(Estimate(251, 6.2 * GIB, 2.4, 4), question, "states", room * GIB)
+    question = replace(build_problem("rst"), limits=limits)
+    first, *rest = format_estimate(Estimate(251, 6.2 * GIB, 2.4, 4), question, "states", room * GIB)
     assert first.startswith("estimate: about 4 minutes and 6 GiB") and "a factor of 3" in first
     assert [line[: len(warning or "")] for line in rest] == ([warning] if warning else [])
 
 
-def test_an_absurd_bound_gets_no_absurd_digits():
-    count = extrapolated([25, 484], 2000)
-    assert "more than 100 years" in estimate_lines(Estimate(count, count, 9, 2), ask("rst"), "states", GIB)[0]
+def test_a_huge_estimate_reads_more_than_100_years():
+    count = extrapolate_count([25, 484], 2000)
+    assert (
+        "more than 100 years" in format_estimate(Estimate(count, count, 9, 2), build_problem("rst"), "states", GIB)[0]
+    )
 
 
 def test_the_memory_limit_of_a_container_counts(tmp_path):

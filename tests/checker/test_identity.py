@@ -15,7 +15,7 @@ import pytest
 from precede import check
 from precede.checker.calls.set_order import REVERSED
 from precede.checker.errors import ModelError, UsageError
-from precede.checker.identity import freeze, identical, thaw
+from precede.checker.identity import freeze, is_identical, thaw
 from precede.models import Message, Model, Packet, Step
 
 CASES = Path(__file__).parents[1] / "cases" / "check"
@@ -25,7 +25,7 @@ class Level(IntEnum):
     ONE = 1
 
 
-def test_values_that_a_model_can_tell_apart_have_different_forms_and_thaw() -> None:
+def test_freeze_separates_distinguishable_values_and_thaw_inverts_it() -> None:
     values = [
         1, True, 1.0, Level.ONE, Decimal("1"), Decimal("1.0"), 0.0, -0.0, float("nan"), "a", type("S", (str,), {})("a"),
         (1,), (True,), *(namedtuple("Ack", "n")._make([1]) for _ in range(2)), [1], deque([1]), deque([1], 2), {1},
@@ -44,11 +44,11 @@ def test_copies_with_reversed_sets_are_identical_only_to_their_originals() -> No
     steps = [Step((1, items)) for items in sets] + [Step(((1, sets[0]),)), Step((1, sets[0], 1)), (Step(1),), ((1,),)]
     for step in steps:
         copy = REVERSED.apply(step)
-        assert [identical(copy, other) for other in steps] == [other is step for other in steps]
+        assert [is_identical(copy, other) for other in steps] == [other is step for other in steps]
         assert {freeze(copy), freeze(thaw(freeze(copy)))} == {freeze(step)}
 
 
-def test_an_ack_is_not_a_nack() -> None:
+def test_named_tuples_of_different_types_are_different_values() -> None:
     assert check(f"{CASES}/equal_values.py:AckNack", sends=3).properties["Integrity"].trace_length == 5
 
 

@@ -14,12 +14,12 @@ from precede.checker.errors import SpecificationError, UsageError
 from precede.checker.loading import load_model
 from precede.models.catalog import CATALOG
 
-HEAD = """
+IMPORTS = """
 from dataclasses import dataclass
 from precede.models import Model, Packet, Step, reading
 """
 
-CALLS = """
+METHODS = """
     def start(self, me, processes):
         return me
     def send(self, state, message):
@@ -28,10 +28,10 @@ CALLS = """
         return Step(state, (), (packet.message,))
 """
 
-EAGER = f"{HEAD}\n@dataclass(frozen=True)\nclass Eager(Model):{CALLS}"
+EAGER = f"{IMPORTS}\n@dataclass(frozen=True)\nclass Eager(Model):{METHODS}"
 
 
-def file(folder: Path, text: str, name: str = "mine.py") -> Path:
+def write_file(folder: Path, text: str, name: str = "mine.py") -> Path:
     path = folder / name
     path.write_text(text, encoding="utf-8")
     return path
@@ -48,7 +48,7 @@ def test_built_in_models_come_with_all_their_readings(name: str) -> None:
 
 
 def test_a_models_own_file_is_loaded(tmp_path: Path) -> None:
-    loaded = load_model(f"{file(tmp_path, EAGER)}:Eager")
+    loaded = load_model(f"{write_file(tmp_path, EAGER)}:Eager")
     assert not loaded.built_in
     assert ModelCalls(loaded, Bounds()).start(2) == 2
 
@@ -59,10 +59,10 @@ def with_line(line: str) -> str:
 
 
 def test_a_file_may_import_its_neighbours_and_is_run_again_when_it_has_changed(tmp_path: Path) -> None:
-    file(tmp_path, "TITLE = 'from next door'\n", "neighbour_of_mine.py")
-    path = file(tmp_path, with_line("from neighbour_of_mine import TITLE as title"))
+    write_file(tmp_path, "TITLE = 'from next door'\n", "neighbour_of_mine.py")
+    path = write_file(tmp_path, with_line("from neighbour_of_mine import TITLE as title"))
     assert load_model(f"{path}:Eager").model.title == "from next door"
-    file(tmp_path, with_line("title = 'changed'"))
+    write_file(tmp_path, with_line("title = 'changed'"))
     assert load_model(f"{path}:Eager").model.title == "changed"
 
 
@@ -70,7 +70,7 @@ MY_READING = "speed: str = reading('MY-1', 'how?', 'a', a='fast', b='slow')"
 
 
 def test_a_reading_of_a_users_own_model(tmp_path: Path) -> None:
-    loaded = load_model(f"{file(tmp_path, with_line(MY_READING))}:Eager", ["MY-1b"])
+    loaded = load_model(f"{write_file(tmp_path, with_line(MY_READING))}:Eager", ["MY-1b"])
     assert loaded.readings == {"MY-1": "b"}
     assert loaded.model.speed == "b"  # type: ignore[attr-defined]
 
@@ -92,7 +92,7 @@ def test_an_unknown_model(spec: str, says: str) -> None:
     assert "\n" not in str(caught.value)
 
 
-WRONG = {
+INVALID_FILES = {
     "a class that is not there": (
         EAGER,
         "Eagle",
@@ -113,7 +113,7 @@ WRONG = {
     "no model": ("class A: pass\n", "A", SpecificationError, "A is not a subclass of precede.models.Model"),
     "a function": ("def A(): pass\n", "A", SpecificationError, "A is not a subclass"),
     "a missing method": (
-        HEAD + "class A(Model):\n    def start(self, me, processes): return 0\n",
+        IMPORTS + "class A(Model):\n    def start(self, me, processes): return 0\n",
         "A",
         SpecificationError,
         "A does not define send: write `def send(self, state, message)`",
@@ -187,10 +187,10 @@ WRONG = {
 }
 
 
-@pytest.mark.parametrize("case", WRONG)
-def test_a_wrong_file_is_told_what_is_wrong(case: str, tmp_path: Path) -> None:
-    text, name, error, says = WRONG[case]
-    path = file(tmp_path, text)
+@pytest.mark.parametrize("case", INVALID_FILES)
+def test_an_invalid_file_gets_a_specific_one_line_error(case: str, tmp_path: Path) -> None:
+    text, name, error, says = INVALID_FILES[case]
+    path = write_file(tmp_path, text)
     with pytest.raises(error, match=re.escape(says)) as caught:
         load_model(f"{path}:{name}" if name else str(path))
     assert "\n" not in str(caught.value)

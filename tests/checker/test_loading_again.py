@@ -15,10 +15,10 @@ from precede.checker.cli import run
 from precede.checker.engine import second_process
 from precede.checker.histories import explore_histories
 from precede.checker.loading import load_model
-from precede.checker.loading.user_code import prints_to_stderr
+from precede.checker.loading.user_code import redirect_stdout_to_stderr
 from two_processors import allow_second_process
 
-OWN = """
+USER_MODEL = """
 from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -42,17 +42,17 @@ class Eager(Model):
 def helped(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
     """A search has a second process where it makes twenty calls at once; whether it answered, turn by turn."""
     answered: list[bool] = []
-    end = second_process.Helper.end
+    end = second_process.WorkerProcess.end
 
-    def noting(self: second_process.Helper) -> second_process.Part | None:
+    def noting(self: second_process.WorkerProcess) -> second_process.WorkerReply | None:
         part = end(self)
         answered.append(part is not None)
         return part
 
-    monkeypatch.setattr(second_process, "MANY", 20)
-    monkeypatch.setattr(second_process, "BLOCK", 8)
+    monkeypatch.setattr(second_process, "MIN_FORK_BATCH", 20)
+    monkeypatch.setattr(second_process, "BLOCK_SIZE", 8)
     allow_second_process(monkeypatch)
-    monkeypatch.setattr(second_process.Helper, "end", noting)
+    monkeypatch.setattr(second_process.WorkerProcess, "end", noting)
     return answered
 
 
@@ -78,7 +78,7 @@ def test_values_of_files_that_changed_or_share_a_name_are_still_pickled(tmp_path
     states = []
     for first, file in enumerate(files):
         file.parent.mkdir(exist_ok=True)
-        file.write_text(OWN.replace("FIRST", str(first)), encoding="utf-8")
+        file.write_text(USER_MODEL.replace("FIRST", str(first)), encoding="utf-8")
         states.append(ModelCalls(load_model(f"{file}:Eager"), Bounds()).start(1))
     again = pickle.loads(pickle.dumps(states))
     assert [state.seen for state in again] == [0, 1, 2]
@@ -99,7 +99,7 @@ def test_a_file_that_fails_leaves_no_module_behind(tmp_path: Path) -> None:
 
 def test_labels_are_counted_for_each_exploration_in_threads(tmp_path: Path) -> None:
     own = tmp_path / "mine.py"
-    own.write_text(OWN.replace("FIRST", "0"), encoding="utf-8")
+    own.write_text(USER_MODEL.replace("FIRST", "0"), encoding="utf-8")
     specs = ["rst", "rst", f"{own}:Eager", f"{own}:Eager"]
 
     def labels(spec: str) -> object:
@@ -110,10 +110,10 @@ def test_labels_are_counted_for_each_exploration_in_threads(tmp_path: Path) -> N
         assert list(threads.map(labels, specs)) == alone
 
 
-def test_what_a_model_prints_in_threads_leaves_standard_output_as_it_was(capsys: pytest.CaptureFixture[str]) -> None:
+def test_model_output_in_threads_does_not_reach_standard_output(capsys: pytest.CaptureFixture[str]) -> None:
     def talk(number: int) -> None:
         for _ in range(200):
-            with prints_to_stderr():
+            with redirect_stdout_to_stderr():
                 print(number)
 
     with ThreadPoolExecutor(4) as threads:

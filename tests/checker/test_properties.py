@@ -13,7 +13,7 @@ from precede.checker.properties import UserProperty, select_properties
 from precede.models import Model
 from precede.models.catalog import CATALOG
 
-OWN = """
+USER_PROPERTIES = """
 def bounded(state, past): return len(past.sent) < state
 def small(packet, model, past): return packet < 9
 def grows(before, after, event, process): return before <= after
@@ -37,17 +37,17 @@ constant = 3
 @pytest.fixture
 def own(tmp_path: Path) -> Path:
     path = tmp_path / "mine.py"
-    path.write_text(OWN)
+    path.write_text(USER_PROPERTIES)
     return path
 
 
-def user(path: Path, name: str) -> UserProperty:
+def load_user_property(path: Path, name: str) -> UserProperty:
     (found,) = select_properties([f"{path}:{name}"], CATALOG["ks"]())
     assert isinstance(found, UserProperty)
     return found
 
 
-def test_without_names_it_is_what_the_source_claims() -> None:
+def test_the_default_properties_are_those_that_the_model_claims() -> None:
     assert select_properties([], CATALOG["rst"]()) == ("CausalOrder", "Delivery", "NoNeedlessDelay")
     assert select_properties([], CATALOG["ks"]()) == ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality")
 
@@ -66,14 +66,14 @@ def test_named_properties_in_their_order_each_once() -> None:
         ("with_limit", "state", {"state"}),
     ],
 )
-def test_the_parameters_say_the_kind(own: Path, name: str, kind: str, needs: set[str]) -> None:
-    found = user(own, name)
+def test_the_parameter_names_determine_the_kind_of_property(own: Path, name: str, kind: str, needs: set[str]) -> None:
+    found = load_user_property(own, name)
     assert (found.name, found.kind, found.needs) == (f"{own}:{name}", kind, needs)
 
 
-def test_judge_is_called_with_keywords(own: Path) -> None:
-    assert user(own, "grows").judge(before=1, after=2, event=None, process=1) is True
-    assert user(own, "by_process").judge(process=2) is False
+def test_a_property_function_is_called_with_keywords(own: Path) -> None:
+    assert load_user_property(own, "grows").judge(before=1, after=2, event=None, process=1) is True
+    assert load_user_property(own, "by_process").judge(process=2) is False
 
 
 @pytest.mark.parametrize(
@@ -93,7 +93,7 @@ def test_an_unknown_property(name: str, says: str) -> None:
 
 def test_an_unknown_function(own: Path) -> None:
     with pytest.raises(UsageError, match=r"has no function 'bound'; its functions: .* Did you mean bounded\?"):
-        user(own, "bound")
+        load_user_property(own, "bound")
     with pytest.raises(UsageError, match=r"which function\?"):
         select_properties([str(own)], CATALOG["ks"]())
 
@@ -115,7 +115,7 @@ def test_an_unknown_function(own: Path) -> None:
 )
 def test_a_function_that_is_no_property(own: Path, name: str, says: str) -> None:
     with pytest.raises(SpecificationError, match=re.escape(says)) as caught:
-        user(own, name)
+        load_user_property(own, name)
     assert "\n" not in str(caught.value)
 
 
@@ -129,7 +129,7 @@ def test_a_function_that_is_no_property(own: Path, name: str, says: str) -> None
 )
 def test_a_property_that_fails_while_it_is_evaluated(own: Path, name: str, says: str) -> None:
     with pytest.raises(PropertyError, match=re.escape(says)) as caught:
-        user(own, name).judge(state=1)
+        load_user_property(own, name).judge(state=1)
     assert caught.value.exit_code == 76
     if name == "fails":
         assert str(caught.value).endswith(f"({own}, line 16)")
@@ -140,7 +140,7 @@ def test_a_model_and_a_property_in_one_file_share_their_classes(tmp_path: Path) 
     path.write_text("class Mark: pass\nMARK = Mark()\ndef same(state): return isinstance(state, Mark)\n")
     from precede.checker.loading.user_code import run_file
 
-    assert user(path, "same").judge(state=run_file(path).module.MARK) is True
+    assert load_user_property(path, "same").judge(state=run_file(path).module.MARK) is True
 
 
 @pytest.mark.parametrize("claims", ["CausalOrder", (), ("CausalOrder", "Causal")])

@@ -62,6 +62,6 @@ def test_a_partial_keeps_the_arguments_that_it_binds():
 
 
 @pytest.mark.parametrize("given", [partial(between, nonsense=1), partial(len), 7, []])
-def test_anything_else_is_refused_in_one_line(given):
+def test_an_invalid_property_object_is_refused(given):
     with pytest.raises(SpecificationError):
         check("bss", property=[given])

@@ -9,19 +9,19 @@ import toy_models as toys
 from precede.checker.bounds import Bounds
 from precede.checker.engine import explore
 from precede.checker.run import Run
-from precede.checker.trace import record
+from precede.checker.trace import record_trace
 from precede.checker.trace.replay import replay
-from schedules import SCENARIOS, calls_of, every_run, scripted
+from schedules import SCENARIOS, calls_of, count_by_replay, start_scenario
 
 NAMES = sorted(path.stem for path in SCENARIOS.glob("*.txt"))
 
 
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 @pytest.mark.parametrize("name", NAMES)
-def test_a_script_leaves_the_engine_and_the_runs_the_same_states(name, model):
-    scenario, bounds, run = scripted(name, model)
+def test_engine_and_runs_agree_on_every_scenario(name, model):
+    scenario, bounds, run = start_scenario(name, model)
     result = explore(run.calls, bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay"), scenario=scenario)
-    assert (result.distinct_states, result.transitions) == every_run(run)
+    assert (result.distinct_states, result.transitions) == count_by_replay(run)
     assert result.verdict == "holds"
 
 
@@ -34,11 +34,11 @@ def test_a_script_leaves_the_engine_and_the_runs_the_same_states(name, model):
         pytest.param("fifo-delivery", marks=pytest.mark.sweep),
     ],
 )
-def test_the_channels_leave_the_engine_and_the_runs_the_same_states(channel):
+def test_engine_and_runs_agree_on_every_channel_type(channel):
     bounds = Bounds(3, 2, channel=channel)
     calls = calls_of("ks", bounds)
     result = explore(calls, bounds, ("CausalOrder",))
-    assert (result.distinct_states, result.transitions) == every_run(Run(calls, bounds))
+    assert (result.distinct_states, result.transitions) == count_by_replay(Run(calls, bounds))
 
 
 PROTOCOLS = [
@@ -67,13 +67,15 @@ PROTOCOLS = [
     "Meeting-dict",
 )
 @pytest.mark.parametrize(("model", "more"), PROTOCOLS, ids=lambda v: type(v).__name__)
-def test_protocols_have_the_same_states_and_every_witness_of_the_engine_is_one(model, more):
+def test_engine_and_runs_agree_on_protocols_and_counterexamples_replay(model, more):
     calls = toys.calls_of_toy(model, **{"sends": 2, "dests": "unicast", **more})
     result = explore(calls, calls.bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay", "Integrity"))
     assert result.complete
-    assert (result.distinct_states, result.transitions) == every_run(Run(calls, calls.bounds))
+    assert (result.distinct_states, result.transitions) == count_by_replay(Run(calls, calls.bounds))
     for found in result.properties:
         if found.witness:
-            trace = record(calls, calls.bounds, found.witness.schedule, property=found.name, witness=found.witness)
+            trace = record_trace(
+                calls, calls.bounds, found.witness.schedule, property=found.name, witness=found.witness
+            )
             again = replay(trace, trace.model)
             assert (again.same, again.violation) == (True, "there"), (found.name, again.explanation)

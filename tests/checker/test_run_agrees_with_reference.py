@@ -10,18 +10,18 @@ from copy import copy
 import pytest
 
 import toy_models as toys
-from precede.checker.event_text import kind_of
+from precede.checker.event_text import event_kind
 from precede.checker.result import Event, FaultEvent
 from precede.checker.run import Run, StepTaken
-from precede.checker.run.local import Local as OwnLocal
-from precede.checker.run.violations import broken_at_end
+from precede.checker.run.local import LocalState as OwnLocal
+from precede.checker.run.violations import is_violated_in_state
 from precede.models import Model
 from precede.models.gk import GK
 from precede.models.ks_arrival import KSArrival
-from reference_explorer import DOWN, Global, Local, ReferenceExplorer, Transit
+from reference_explorer import DOWN, Local, ReferenceExplorer, ReferenceState, Transit
 
 WALKS = 4
-LONGEST = 14
+MAX_STEPS = 14
 
 FAULTY = {"duplicates": 1, "losses": 1, "crashes": 1, "restarts": 1}
 SYSTEMS = [
@@ -49,28 +49,28 @@ SYSTEMS = [
 ]
 
 
-def as_naive(run: Run) -> Global:
+def to_reference_state(run: Run) -> ReferenceState:
     """The state of a run as the reference explorer writes it."""
     contents = [Transit(*transit[:2]) for transit in run.in_transit.values()]
     network: Counter[object] | dict[object, tuple[Transit, ...]] = Counter(contents)
     if run.bounds.channel in ("fifo", "fifo-delivery"):
         network = {t.channel: tuple(other for other in contents if other.channel == t.channel) for t in contents}
-    return Global(
-        tuple(map(local_as_naive, run.locals.values())), frozenset(network.items()), tuple(run.faults.values())
+    return ReferenceState(
+        tuple(map(to_reference_local, run.locals.values())), frozenset(network.items()), tuple(run.faults.values())
     )
 
 
-def local_as_naive(local: OwnLocal) -> Local:
+def to_reference_local(local: OwnLocal) -> Local:
     return Local(DOWN if local.down else local.state, local.past, local.held, local.earlier)
 
 
-def after(run: Run, event: Event) -> tuple[Run, StepTaken]:
+def apply_to_copy(run: Run, event: Event) -> tuple[Run, StepTaken]:
     other = copy(run)
     other.locals, other.in_transit, other.faults = dict(run.locals), dict(run.in_transit), dict(run.faults)
     return other, other.apply(event)
 
 
-def described(kind: str, state: Global, wrong: object) -> tuple[object, ...]:
+def transition_key(kind: str, state: ReferenceState, wrong: object) -> tuple[object, ...]:
     return kind, state, frozenset(wrong)  # type: ignore[call-overload]
 
 
@@ -80,15 +80,17 @@ def test_a_run_has_the_steps_states_and_verdicts_of_the_reference_explorer(model
     naive = ReferenceExplorer(calls.loaded.model, calls.bounds)
     for seed in range(WALKS):
         choose, run = random.Random(seed), Run(calls, calls.bounds)
-        for _ in range(LONGEST):
-            state = as_naive(run)
-            following = [(event, *after(run, event)) for event in run.enabled()]
-            expected = Counter(described(str(a[0]), s, wrong) for a, s, wrong in naive.steps(state))
-            found = Counter(described(kind_of(e), as_naive(r), taken.wrong) for e, r, taken in following)
+        for _ in range(MAX_STEPS):
+            state = to_reference_state(run)
+            following = [(event, *apply_to_copy(run, event)) for event in run.enabled()]
+            expected = Counter(transition_key(str(a[0]), s, wrong) for a, s, wrong in naive.steps(state))
+            found = Counter(
+                transition_key(event_kind(e), to_reference_state(r), taken.wrong) for e, r, taken in following
+            )
             assert found == expected
-            wrong = set(naive.wrong_in(state))
+            wrong = set(naive.violated_in(state))
             for property in ("Delivery", "NoNeedlessDelay", "Minimality"):
-                assert broken_at_end(run, property) == (property in wrong), property
+                assert is_violated_in_state(run, property) == (property in wrong), property
             assert bool(run.undelivered()) == bool(naive.undelivered(state))
             if not following:
                 break

@@ -12,13 +12,13 @@ from precede.checker.result import ReceiveEvent
 from precede.checker.run import ImpossibleStep, Run
 from precede.checker.scenario import (
     load_scenario,
-    must_be_delivered,
-    must_have_arrived,
-    next_dests,
     parse_scenario,
+    required_arrivals,
+    required_deliveries,
     scripted_bounds,
+    scripted_dests,
 )
-from schedules import SCENARIOS, calls_of, own_model, scripted
+from schedules import SCENARIOS, calls_of, start_scenario, write_user_model
 
 NAMES = sorted(path.stem for path in SCENARIOS.glob("*.txt"))
 
@@ -42,23 +42,23 @@ def test_the_triangle_is_read_as_written():
     assert scenario.arrivals == ((3, ((2, 1), (1, 1))),)
 
 
-def test_the_functions_of_the_engine_answer_from_the_script():
+def test_the_query_functions_follow_the_script():
     scenario = parse_scenario(TRIANGLE, "t")
-    assert next_dests(scenario, 1, 2) == {2}
-    assert next_dests(scenario, 1, 3) is None and next_dests(scenario, 3, 1) is None
-    assert must_be_delivered(scenario, 2, 1) == ((1, 2),)
-    assert must_have_arrived(scenario, 3, (1, 1)) == ((2, 1),)
-    assert must_have_arrived(scenario, 3, (2, 1)) == must_have_arrived(scenario, 2, (1, 1)) == ()
+    assert scripted_dests(scenario, 1, 2) == {2}
+    assert scripted_dests(scenario, 1, 3) is None and scripted_dests(scenario, 3, 1) is None
+    assert required_deliveries(scenario, 2, 1) == ((1, 2),)
+    assert required_arrivals(scenario, 3, (1, 1)) == ((2, 1),)
+    assert required_arrivals(scenario, 3, (2, 1)) == required_arrivals(scenario, 2, (1, 1)) == ()
 
 
 def test_arrivals_are_transitive_over_lines_and_with_fifo_over_the_channel():
     text = "processes 3\na: 1 -> 3\nb: 2 -> 3\nc: 2 -> 3\nd: 1 -> 3\narrive at 3: c, a\narrive at 3: a, d\n"
     scenario = parse_scenario(text, "s")
-    assert must_have_arrived(scenario, 3, (1, 2)) == ((1, 1), (2, 2))
-    assert must_have_arrived(scenario, 3, (1, 1), "fifo") == ((2, 1), (2, 2))
+    assert required_arrivals(scenario, 3, (1, 2)) == ((1, 1), (2, 2))
+    assert required_arrivals(scenario, 3, (1, 1), "fifo") == ((2, 1), (2, 2))
 
 
-def finish(run: Run, seed: int) -> list[ReceiveEvent]:
+def run_to_end(run: Run, seed: int) -> list[ReceiveEvent]:
     """Run to the end at random; returns the deliveries."""
     choose, deliveries = random.Random(seed), []
     while events := run.enabled():
@@ -72,16 +72,16 @@ def finish(run: Run, seed: int) -> list[ReceiveEvent]:
 @pytest.mark.parametrize("name", NAMES)
 def test_every_run_of_every_scenario_sends_and_delivers_everything(name, model):
     for seed in range(10):
-        scenario, _, run = scripted(name, model)
-        deliveries = finish(run, seed)
+        scenario, _, run = start_scenario(name, model)
+        deliveries = run_to_end(run, seed)
         assert len(deliveries) == sum(len(m.dests) for m in scenario.messages)
 
 
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 def test_in_the_triangle_the_late_arrival_is_delivered_first_and_the_early_one_waits(model):
     for seed in range(10):
-        _, _, run = scripted("triangle", model)
-        at_3 = [e.message for e in finish(run, seed) if e.process == 3]
+        _, _, run = start_scenario("triangle", model)
+        at_3 = [e.message for e in run_to_end(run, seed) if e.process == 3]
         assert at_3 == [(1, 1), (2, 1)]
 
 
@@ -89,8 +89,8 @@ def test_without_a_delivery_condition_the_triangle_is_delivered_as_it_arrives(tm
     scenario = parse_scenario(TRIANGLE, "t")
     bounds = scripted_bounds(scenario, Bounds())
     for seed in range(10):
-        run = Run(calls_of(own_model(tmp_path), bounds), bounds, scenario)
-        assert [e.message for e in finish(run, seed) if e.process == 3] == [(2, 1), (1, 1)]
+        run = Run(calls_of(write_user_model(tmp_path), bounds), bounds, scenario)
+        assert [e.message for e in run_to_end(run, seed) if e.process == 3] == [(2, 1), (1, 1)]
 
 
 @pytest.mark.parametrize("channel", ["unordered", "fifo-delivery"])
@@ -98,13 +98,13 @@ def test_a_packet_that_the_channel_holds_back_has_arrived(tmp_path, channel):
     """Without a condition, only fifo-delivery makes the second message wait: then the first may be received."""
     scenario = load_scenario(SCENARIOS / "fifo-violation.txt")
     bounds = scripted_bounds(scenario, Bounds(channel=channel))
-    run = Run(calls_of(own_model(tmp_path), bounds), bounds, scenario)
-    order = [e.message for e in finish(run, 1)]
+    run = Run(calls_of(write_user_model(tmp_path), bounds), bounds, scenario)
+    order = [e.message for e in run_to_end(run, 1)]
     assert order == ([(1, 2), (1, 1)] if channel == "unordered" else [(1, 1), (1, 2)])
 
 
 def test_an_event_outside_the_script_is_refused():
-    _, _, run = scripted("triangle", "rst")
+    _, _, run = start_scenario("triangle", "rst")
     first = run.enabled()[0]
     assert run.enabled() == (first,), "only 1 may start, with m1"
     run.apply(first)
@@ -173,12 +173,12 @@ def test_a_mistake_is_named_with_its_line(text, line, reason):
         "processes 3\na: 1 -> 3\nb: 2 -> 3\narrive at 3: a, b\narrive at 3: b, a",
     ],
 )
-def test_a_script_that_waits_for_itself_is_refused(text):
+def test_a_script_with_cyclic_constraints_is_refused(text):
     with pytest.raises(ConfigurationError, match=r"waits for itself: .*before"):
         parse_scenario(text, "s")
 
 
-def test_a_file_from_an_editor_that_marks_utf_8_is_read(tmp_path):
+def test_a_file_with_a_byte_order_mark_is_read(tmp_path):
     (tmp_path / "s.txt").write_bytes(b"\xef\xbb\xbfprocesses 2\r\nm: 1 -> 2\r\n")
     assert load_scenario(tmp_path / "s.txt").processes == 2
 

@@ -19,18 +19,18 @@ from precede.checker.properties import select_properties
 from precede.checker.result import FaultEvent, ReceiveEvent, Result
 from precede.checker.run import Run
 from precede.checker.scenario import parse_scenario, scripted_bounds
-from precede.checker.seeking.scenario_text import scenario_of
+from precede.checker.seeking.scenario_text import format_scenario
 from precede.checker.trace import Trace, read_trace, write_trace
-from precede.checker.trace.replay import reload
+from precede.checker.trace.replay import load_trace_model
 from precede.models.catalog import CATALOG
 from schedules import TRIANGLE, random_trace
 from toy_models import send, trace_of
 
-COMMITTED = sorted((Path(__file__).parents[2] / "proofs" / "refutations").glob("*.json"))
+REFUTATION_FILES = sorted((Path(__file__).parents[2] / "proofs" / "refutations").glob("*.json"))
 
 
-def explored(trace: Trace, text: str) -> Result:
-    loaded = reload(trace)
+def explore_scenario(trace: Trace, text: str) -> Result:
+    loaded = load_trace_model(trace)
     scenario = parse_scenario(text, "of-the-trace")
     bounds = scripted_bounds(scenario, trace.bounds)
     assert trace.violation is not None
@@ -40,18 +40,18 @@ def explored(trace: Trace, text: str) -> Result:
 
 def assert_follows(trace: Trace, model: str | None = None) -> None:
     """The recorded run is one of those that follow its scenario."""
-    scenario = parse_scenario(scenario_of(trace), "of-the-trace")
+    scenario = parse_scenario(format_scenario(trace), "of-the-trace")
     bounds = scripted_bounds(scenario, trace.bounds)
-    following = Run(ModelCalls(reload(trace, model), bounds), bounds, scenario)
+    following = Run(ModelCalls(load_trace_model(trace, model), bounds), bounds, scenario)
     for event in trace.schedule:
         following.apply(event)
 
 
-@pytest.mark.parametrize("file", COMMITTED, ids=lambda file: file.stem)
+@pytest.mark.parametrize("file", REFUTATION_FILES, ids=lambda file: file.stem)
 def test_exploring_the_scenario_finds_the_violation_in_as_few_steps(file: Path) -> None:
     trace = read_trace(file)
     assert_follows(trace)
-    (found,) = explored(trace, scenario_of(trace)).properties
+    (found,) = explore_scenario(trace, format_scenario(trace)).properties
     assert found.verdict == "violated"
     assert found.trace_length is not None and found.trace_length <= len(trace.steps)
 
@@ -80,9 +80,9 @@ def test_a_random_run_follows_its_own_scenario(model: str, channel: str) -> None
             assert_follows(trace)
 
 
-def test_the_text_says_who_sends_after_what_and_in_which_order_it_arrives() -> None:
+def test_the_scenario_lists_sends_dependencies_and_arrival_order() -> None:
     trace = trace_of(toys.Anywhere(), *TRIANGLE, ReceiveEvent(3, (2, 1)), ReceiveEvent(3, (1, 1)))
-    assert scenario_of(trace).splitlines()[2:] == [
+    assert format_scenario(trace).splitlines()[2:] == [
         "processes 3",
         "m1: 1 -> 3",
         "m2: 1 -> 2",
@@ -93,19 +93,19 @@ def test_the_text_says_who_sends_after_what_and_in_which_order_it_arrives() -> N
 
 def test_the_order_of_the_receipts_matters() -> None:
     """With the opposite order of arrivals nothing is violated."""
-    trace = read_trace(next(file for file in COMMITTED if file.stem == "C-B-1-RST-1b"))
-    text = scenario_of(trace)
+    trace = read_trace(next(file for file in REFUTATION_FILES if file.stem == "C-B-1-RST-1b"))
+    text = format_scenario(trace)
     line = next(line for line in text.splitlines() if line.startswith("arrive"))
     process, order = line.split(": ")
     turned = text.replace(line, f"{process}: {', '.join(reversed(order.split(', ')))}")
-    assert explored(trace, turned).verdict == "holds"
+    assert explore_scenario(trace, turned).verdict == "holds"
 
 
-def test_what_a_hostile_trace_names_stays_in_its_comment(tmp_path: Path) -> None:
-    trace = read_trace(COMMITTED[0])
+def test_line_breaks_in_an_explanation_cannot_escape_the_comment(tmp_path: Path) -> None:
+    trace = read_trace(REFUTATION_FILES[0])
     assert trace.violation is not None
     evil = replace(trace, violation=replace(trace.violation, explanation="x\nprocesses 9\r\n\x1b[31m\u2028processes 8"))
-    text = scenario_of(evil)
+    text = format_scenario(evil)
     assert [line for line in text.split("\n") if line.startswith("processes")] == ["processes 3"]
     assert "\x1b" not in text and parse_scenario(text, "evil").processes == 3
 
@@ -114,7 +114,7 @@ FIFO, LOSS = ("--channel", "fifo"), ("--lose", "1")
 RESTART = ("--crash", "1", "--restart", "1")
 
 
-def shown_again(folder: Path, *question: str) -> tuple[int, int]:
+def check_and_reproduce(folder: Path, *question: str) -> tuple[int, int]:
     """The exit codes of a check, and of the command that the scenario of its counterexample names."""
     trace, script = str(folder / "x.json"), folder / "x.txt"
     code = run(["check", *question, "--trace", trace])
@@ -140,7 +140,7 @@ def shown_again(folder: Path, *question: str) -> tuple[int, int]:
 def test_the_command_of_a_scenario_shows_the_violation_again(
     code: int, question: tuple[str, ...], tmp_path: Path
 ) -> None:
-    assert shown_again(tmp_path, *question) == (code, code)
+    assert check_and_reproduce(tmp_path, *question) == (code, code)
 
 
 @pytest.mark.sweep
@@ -155,7 +155,7 @@ def test_the_command_shows_the_violation_of_every_model_channel_and_fault(
             if run(["check", *question, "--max-states", "30000"]) in (11, 12, 13):
                 if model == "bss-changed" and faults == RESTART and property == "CausalOrder":
                     continue  # refused: the model breaks its contract in another run of the script
-                code, again = shown_again(tmp_path, *question, "--max-states", "30000")
+                code, again = check_and_reproduce(tmp_path, *question, "--max-states", "30000")
                 assert again == code, question
 
 
@@ -163,13 +163,13 @@ def test_a_message_that_was_lost_orders_no_arrivals() -> None:
     """On FIFO channels 1.2 is received although 1.1, lost, never arrives before it."""
     events = (send(1, 2), send(1, 2), FaultEvent("lose", 2, 1, 0), ReceiveEvent(2, (1, 2)))
     trace = trace_of(toys.Anywhere(), *events, channel="fifo", losses=1)
-    assert [line for line in scenario_of(trace).splitlines() if line.startswith("arrive")] == []
+    assert [line for line in format_scenario(trace).splitlines() if line.startswith("arrive")] == []
     assert_follows(trace, trace.model)
 
 
 def test_a_violation_of_a_changed_model_has_no_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """`precede ablate` takes a step out; a scenario runs the whole model."""
-    trace = read_trace(next(file for file in COMMITTED if file.stem == "C-B-1-RST-1b"))
+    trace = read_trace(next(file for file in REFUTATION_FILES if file.stem == "C-B-1-RST-1b"))
     whole = replace(trace, readings={**trace.readings, "RST-1": "a"}, source="precede ablate, without d4")
     write_trace(whole, tmp_path / "x.json")
     capsys.readouterr()
@@ -179,12 +179,14 @@ def test_a_violation_of_a_changed_model_has_no_scenario(tmp_path: Path, capsys: 
     assert error.count("\n") == 1 and not (tmp_path / "x.txt").exists()
 
 
-def test_the_command_writes_it(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    file, out = str(COMMITTED[0]), tmp_path / "x.txt"
+def test_the_command_writes_the_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file, out = str(REFUTATION_FILES[0]), tmp_path / "x.txt"
     assert run(["trace", "scenario", file, "-o", str(out)]) == 0
     assert run(["trace", "scenario", file, "-o", "-"]) == 0
-    assert capsys.readouterr().out == scenario_of(read_trace(file))
-    assert out.read_text() == scenario_of(read_trace(file), str(out)), "the command that it names can be run as it is"
+    assert capsys.readouterr().out == format_scenario(read_trace(file))
+    assert out.read_text() == format_scenario(read_trace(file), str(out)), (
+        "the command that it names can be run as it is"
+    )
     empty = replace(read_trace(file), steps=())
     write_trace(empty, tmp_path / "empty.json")
     assert run(["trace", "scenario", str(tmp_path / "empty.json"), "-o", str(out)]) == 2

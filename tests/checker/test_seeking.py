@@ -23,12 +23,12 @@ from precede.checker.loading import load_model
 from precede.checker.properties import select_properties
 from precede.checker.result import Event
 from precede.checker.run import Run
-from precede.checker.run.judge import Judge
-from precede.checker.run.violations import broken_at_end
+from precede.checker.run.judge import Monitor
+from precede.checker.run.violations import is_violated_in_state
 from precede.checker.seeking import walks as walking
-from precede.checker.seeking.call_cache import RememberedCalls
-from precede.checker.seeking.found import SeekResult, lines, seek
-from precede.checker.seeking.preferences import preference
+from precede.checker.seeking.call_cache import CachedCalls
+from precede.checker.seeking.found import SeekResult, find_violations, format_report
+from precede.checker.seeking.preferences import draw_biases
 from precede.checker.seeking.smallest import shrink_trace
 from precede.checker.seeking.walks import Walk
 from precede.checker.trace import read_trace
@@ -39,17 +39,17 @@ PLANTED = COMMON / "planted_bugs.py"
 MODELS = COMMON / "toy_models.py"
 
 
-def within(model: str, processes: int, sends: int, readings: tuple[str, ...] = (), **bounds: Any) -> Bounds:
+def make_bounds(model: str, processes: int, sends: int, readings: tuple[str, ...] = (), **bounds: Any) -> Bounds:
     kind = load_model(model, readings).model
     return Bounds(processes, sends, **({"dests": kind.load, "channel": kind.channel} | bounds))
 
 
-def sought(
+def run_search(
     model: str, bounds: Bounds, property: str, *, readings: tuple[str, ...] = (), settings: tuple[str, ...] = (),
     seed: int = 0, runs: int = 4000,
 ) -> SeekResult:  # fmt: skip
     loaded = load_model(model, readings, settings)
-    return seek(loaded, bounds, select_properties([property], loaded.model, model), runs=runs, seed=seed)
+    return find_violations(loaded, bounds, select_properties([property], loaded.model, model), runs=runs, seed=seed)
 
 
 @pytest.mark.parametrize(
@@ -74,10 +74,10 @@ def test_runs_without_a_delivery_are_no_evidence_for_an_order_of_deliveries(
         "class Anywhere(Deaf):\n"
         "    def receive(self, state, packet): return Step(state, delivered=(packet.message,))\n"
     )
-    found = sought(f"{file}:{name}", Bounds(3, 1), property, runs=5)
+    found = run_search(f"{file}:{name}", Bounds(3, 1), property, runs=5)
     assert (found.verdict, found.exit_code) == (("violated", 12) if found.violations else ("incomplete", 3))
     if not found.violations:
-        assert said in "\n".join(lines(found))
+        assert said in "\n".join(format_report(found))
     assert (found.as_json()["deliveries"] == 0) == (name == "Deaf")
 
 
@@ -89,15 +89,13 @@ def test_runs_without_a_delivery_are_no_evidence_for_an_order_of_deliveries(
         pytest.param("Tired", 5, 6, {(5, 4)}, marks=pytest.mark.sweep),  # some 2,000 runs
     ],
 )
-def test_a_planted_bug_is_found_and_made_as_small_as_it_is(
-    name: str, processes: int, sends: int, after: set[tuple[int, int]]
-) -> None:
+def test_a_planted_bug_is_found_and_shrunk(name: str, processes: int, sends: int, after: set[tuple[int, int]]) -> None:
     """All runs of three processes and three sends are right."""
     model = f"{PLANTED}:{name}"
-    small = within(model, 3, 3)
+    small = make_bounds(model, 3, 3)
     calls = ModelCalls(load_model(model), small)
     assert explore(calls, small, ("CausalOrder",)).verdict == "holds"
-    result = sought(model, within(model, processes, sends), "CausalOrder")
+    result = run_search(model, make_bounds(model, processes, sends), "CausalOrder")
     found = result.violations["CausalOrder"]
     assert (found.trace.bounds.processes, found.trace.bounds.sends) in after
     assert replay(found.trace, model).violation == "there"
@@ -131,21 +129,21 @@ def test_a_planted_bug_is_found_and_made_as_small_as_it_is(
 def test_violated_readings_are_found_among_five_processes(
     model: str, readings: tuple[str, ...], settings: tuple[str, ...], bounds: Bounds, property: str, seed: int
 ) -> None:
-    result = sought(model, bounds, property, readings=readings, settings=settings, seed=seed)
+    result = run_search(model, bounds, property, readings=readings, settings=settings, seed=seed)
     assert result.verdict == "violated"
     trace = result.violations[property].trace
     assert replay(trace).violation == "there"
     assert trace.bounds.processes <= 4
 
 
-def test_nothing_is_found_where_nothing_is_wrong_and_that_is_no_verdict() -> None:
-    result = seek(load_model("ks"), Bounds(4, 5), ("CausalOrder", "Minimality", "Delivery"), runs=200)
+def test_finding_no_violation_gives_the_verdict_incomplete() -> None:
+    result = find_violations(load_model("ks"), Bounds(4, 5), ("CausalOrder", "Minimality", "Delivery"), runs=200)
     assert (result.verdict, result.exit_code, result.violations) == ("incomplete", 3, {})
-    assert result.sought.stopped == "all 200 runs are done"
+    assert result.statistics.stopped == "all 200 runs are done"
 
 
 def test_a_loss_leaves_a_message_undelivered() -> None:
-    result = seek(load_model("ks"), Bounds(4, 4, losses=1), ("Delivery",), runs=500)
+    result = find_violations(load_model("ks"), Bounds(4, 4, losses=1), ("Delivery",), runs=500)
     assert result.exit_code == 11
     trace = result.violations["Delivery"].trace
     assert [step.kind for step in trace.steps] == ["send", "lose"]
@@ -162,16 +160,16 @@ def test_a_loss_leaves_a_message_undelivered() -> None:
         pytest.param("serialised-multicast", marks=pytest.mark.sweep),
     ],
 )
-def test_remembered_calls_and_a_search_that_judges_what_a_step_changes_see_the_same(model: str) -> None:
+def test_cached_and_uncached_model_calls_give_the_same_walks(model: str) -> None:
     """The same walks with a model that is asked each time, and with all states and packets judged after each step."""
     loaded, properties = load_model(model), ("CausalOrder", "Integrity", "Delivery", "NoNeedlessDelay")
-    bounds = within(model, 4, 5)
-    remembered = RememberedCalls(loaded, bounds)
+    bounds = make_bounds(model, 4, 5)
+    remembered = CachedCalls(loaded, bounds)
     for seed in range(8):
         walks = [
-            walk_of(calls, bounds, properties, seed) for calls in (remembered, ModelCalls(load_model(model), bounds))
+            run_walk(calls, bounds, properties, seed) for calls in (remembered, ModelCalls(load_model(model), bounds))
         ]
-        assert walks[0].schedule == walks[1].schedule and walks[0].wrong == walks[1].wrong
+        assert walks[0].schedule == walks[1].schedule and walks[0].violations == walks[1].violations
 
 
 @pytest.mark.parametrize(
@@ -182,28 +180,28 @@ def test_remembered_calls_and_a_search_that_judges_what_a_step_changes_see_the_s
     ],
 )  # fmt: skip
 def test_a_violation_is_seen_at_the_step_that_makes_it(model: str, reading: str, property: str) -> None:
-    loaded, bounds = load_model(model, [reading]), within(model, 4, 5)
+    loaded, bounds = load_model(model, [reading]), make_bounds(model, 4, 5)
     seen = 0
     for seed in range(15):
-        walk = walk_of(RememberedCalls(loaded, bounds), bounds, (property,), seed)
-        assert walk.wrong.get(property) == first_broken(loaded, bounds, tuple(walk.schedule), property)
-        seen += property in walk.wrong
+        walk = run_walk(CachedCalls(loaded, bounds), bounds, (property,), seed)
+        assert walk.violations.get(property) == first_violation_step(loaded, bounds, tuple(walk.schedule), property)
+        seen += property in walk.violations
     assert seen, "the walks are too few to show anything"
 
 
-def walk_of(calls: ModelCalls, bounds: Bounds, properties: tuple[str, ...], seed: int) -> Walk:
+def run_walk(calls: ModelCalls, bounds: Bounds, properties: tuple[str, ...], seed: int) -> Walk:
     choose = Random(seed)
-    walk = Walk(calls, bounds, Judge(properties), preference(bounds, choose), choose)
-    walk.go()
+    walk = Walk(calls, bounds, Monitor(properties), draw_biases(bounds, choose), choose)
+    walk.execute()
     return walk
 
 
-def first_broken(loaded: Any, bounds: Bounds, schedule: tuple[Event, ...], property: str) -> int | None:
+def first_violation_step(loaded: Any, bounds: Bounds, schedule: tuple[Event, ...], property: str) -> int | None:
     """Return the number of steps to the first state that fails a full check of the property, or None."""
     of = Run(ModelCalls(loaded, bounds), bounds)
     for number, event in enumerate(schedule, 1):
         of.apply(event)
-        if broken_at_end(of, property):
+        if is_violated_in_state(of, property):
             return number
     return None
 
@@ -249,19 +247,19 @@ def test_ctrl_c_and_the_time_limit_end_a_search_in_order(
     assert run(["seek", "ks", "--time-limit", "0.3"]) == 3
     assert "the time limit of 0.3 s was reached" in capsys.readouterr().out
     calls = iter(range(10**9))
-    take = walking.Walk.go
+    take = walking.Walk.execute
 
     def interrupted(walk: Walk, script: Any = ()) -> None:
         if next(calls) == 20:
             os.kill(os.getpid(), signal.SIGINT)
         take(walk, script)
 
-    monkeypatch.setattr(walking.Walk, "go", interrupted)
+    monkeypatch.setattr(walking.Walk, "execute", interrupted)
     assert run(["seek", "ks"]) == 3
     assert "the search ended: interrupted" in capsys.readouterr().out
 
 
-def test_every_run_of_a_seed_is_another_one() -> None:
+def test_different_seeds_give_different_runs() -> None:
     bounds = Bounds(4, 5)
-    walks = [walk_of(RememberedCalls(load_model("ks"), bounds), bounds, (), seed) for seed in range(30)]
+    walks = [run_walk(CachedCalls(load_model("ks"), bounds), bounds, (), seed) for seed in range(30)]
     assert len({tuple(walk.schedule) for walk in islice(walks, 30)}) == 30

@@ -17,7 +17,7 @@ def test_a_reading_selects_the_field() -> None:
     assert (loaded.model.deletion, loaded.model.empty_tuples) == ("a", "d")  # type: ignore[attr-defined]
 
 
-def test_the_id_may_be_written_small_and_a_reading_given_twice() -> None:
+def test_ids_are_case_insensitive_and_may_be_repeated() -> None:
     assert load_model("ks", ["ks-2a", "KS-2A"]).readings["KS-2"] == "a"
 
 
@@ -41,14 +41,14 @@ def test_the_id_may_be_written_small_and_a_reading_given_twice() -> None:
         ("null", "Q-7a", "there is no reading Q-7: null has no readings"),
     ],
 )
-def test_what_is_no_reading_is_refused_with_a_pointer(model: str, reading: str, says: str) -> None:
+def test_an_invalid_reading_is_refused_with_a_hint(model: str, reading: str, says: str) -> None:
     with pytest.raises(UsageError, match=re.escape(says)) as caught:
         load_model(model, [reading])
     assert str(caught.value).startswith(f"--reading {reading}: ")
 
 
 @pytest.mark.parametrize(("reading", "id"), [("X-4a", "X-4"), ("x-2b", "X-2"), ("KS-33b", "KS-33")])
-def test_an_open_question_that_is_no_reading_is_pointed_to(
+def test_an_id_that_is_not_a_reading_points_to_the_claims_command(
     reading: str, id: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["check", "ks", "--reading", reading]) == 2

@@ -8,7 +8,7 @@ import json
 import pytest
 
 from precede import check
-from precede.checker.analyses.bare_system import BareSystem
+from precede.checker.analyses.bare_system import TransitionSystem
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.cli import run
@@ -20,11 +20,11 @@ from precede.models.catalog import CATALOG
 
 
 @pytest.mark.parametrize("earlier", [1, 2, 3])
-def test_mattern_fuenfrocken_waits_one_round_trip_for_each_earlier_message_whatever_the_others_send(earlier):
+def test_mattern_fuenfrocken_waits_one_round_trip_per_earlier_message(earlier):
     assert check("mattern-fuenfrocken", processes=2, sends=earlier, silence=1).rounds == [2 * earlier] * 2
 
 
-def test_the_others_prolong_the_silence_of_cykas():
+def test_other_senders_prolong_starvation_in_cykas():
     found = check("cykas", processes=2, silence=3)
     assert (found.rounds, found.exit_code) == ([2, 2, 4, 4], 0)
     assert "their sends prolong it" in found and replay(found.trace).same
@@ -36,7 +36,7 @@ def test_a_refused_send_is_noticed_although_delivery_holds():
     assert (found.rounds, found.exit_code) == ([None, None], 11)
 
 
-def test_a_later_send_can_make_a_silence_endless():
+def test_a_later_send_can_make_starvation_endless():
     assert check("isolated-buffers", reading="IB-1a", silence=1).rounds == [3, None]
 
 
@@ -64,7 +64,7 @@ def test_options_that_would_be_ignored_are_refused(option, capsys):
 
 
 @pytest.mark.parametrize("options", [{"silence": -1}, {"silence": "2"}, {"silence": 1, "lose": 1}])
-def test_python_refuses_them_too(options):
+def test_the_python_api_refuses_invalid_options(options):
     with pytest.raises(UsageError, match="silence"):
         check("cykas", **options)
 
@@ -76,13 +76,13 @@ def test_python_refuses_them_too(options):
 def test_the_system_without_pasts_allows_the_same_steps_as_a_run(model, channel):
     bounds = Bounds(2, 2, dests="unicast", channel=channel)
     calls = ModelCalls(load_model(model), bounds)
-    system = BareSystem(calls)
-    paths = {system.start(): ()}
+    system = TransitionSystem(calls)
+    paths = {system.initial_state(): ()}
     waiting = list(paths)
     while waiting:
         world, whole = waiting.pop(), Run(calls, bounds)
-        system.schedule(paths[world], whole)
-        moves = set(system.moves(world, system.processes if sum(world.sent) < bounds.sends else ()))
+        system.build_schedule(paths[world], whole)
+        moves = set(system.iter_transitions(world, system.processes if sum(world.sent) < bounds.sends else ()))
         assert len(moves) == len(whole.enabled())
         assert [system.states[state] for state in world.states] == list(whole.states.values())
         for move in moves:
@@ -91,7 +91,7 @@ def test_the_system_without_pasts_allows_the_same_steps_as_a_run(model, channel)
                 waiting.append(move.after)
 
 
-SILENT = {
+STARVATION_ROUNDS = {
     "mattern-fuenfrocken": 4, "hybrid-buffering": 3, "cykas": 3, "isolated-buffers": 3,
     "ks-dynamic": None, "serialised-broadcast": None, "serialised-multicast": None,
 }  # fmt: skip
@@ -101,4 +101,4 @@ SILENT = {
 @pytest.mark.parametrize("name", CATALOG)
 def test_which_models_keep_a_process_from_sending(name):
     found = check(name, silence=0, sends=1 if name in ("serialised-multicast", "birman-joseph-stable") else 2)
-    assert found.complete and found.bounds["processes"] == 3 and found.rounds == [SILENT.get(name, 0)]
+    assert found.complete and found.bounds["processes"] == 3 and found.rounds == [STARVATION_ROUNDS.get(name, 0)]

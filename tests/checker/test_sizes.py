@@ -7,11 +7,11 @@ import pytest
 
 import toy_models as toys
 from precede.checker import formats
-from precede.checker.analyses.sizes import Spread, measure_sizes
+from precede.checker.analyses.sizes import SizeStatistics, measure_sizes
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.cli import run
-from precede.checker.engine import Limits, whole_states
+from precede.checker.engine import Limits, iter_full_states
 from precede.checker.errors import ModelError
 from precede.checker.loading import LoadedModel, load_model
 from precede.checker.run import Run
@@ -23,14 +23,16 @@ def sizes_of(model, sends=3, **more):
     return measure_sizes(ModelCalls(load_model(model), bounds), bounds)
 
 
-def toy(model, **more):
+def toy_calls_and_bounds(model, **more):
     bounds = Bounds(**{"processes": 3, "sends": 2, "dests": "unicast"} | more)
     return ModelCalls(LoadedModel("toy", model, {}, False), bounds), bounds
 
 
 def test_every_copy_of_rst_is_nine_counters():
     found = sizes_of("rst")
-    assert found.packets.units == Spread(876, 9, 9.0, 9) and found.packets.bytes == Spread(876, 36, 36.0, 36)
+    assert found.packets.units == SizeStatistics(876, 9, 9.0, 9) and found.packets.bytes == SizeStatistics(
+        876, 36, 36.0, 36
+    )
     assert found.largest.size == 36 and len(found.largest.schedule) == 1
     assert found.signals.count == 0 and found.signals.bytes is None
 
@@ -58,17 +60,17 @@ def test_no_shorter_run_has_a_packet_as_large():
 
 
 @pytest.mark.parametrize("channel", ["unordered", "fifo", "fifo-delivery"])
-def test_what_is_measured_is_what_is_in_transit(channel):
+def test_the_measured_packets_are_those_in_transit(channel):
     bounds = Bounds(3, 2, channel=channel)
     calls = ModelCalls(load_model("ks"), bounds)
-    contents = {t for state in whole_states(calls, bounds) for t in state.transit}
+    contents = {t for state in iter_full_states(calls, bounds) for t in state.transit}
     sizes = Counter(calls.model.control_bytes(t.packet) for t in contents)
     found = measure_sizes(calls, bounds).packets
     assert found.count == len(contents)
     assert found.bytes.mean == pytest.approx(sum(s * n for s, n in sizes.items()) / sizes.total())
 
 
-def test_in_a_rendezvous_what_is_received_at_once_is_measured():
+def test_rendezvous_packets_are_measured():
     bounds = Bounds(3, 2, channel="rendezvous")
     calls = ModelCalls(load_model("ks"), bounds)
     waiting, contents = [()], set()
@@ -81,9 +83,9 @@ def test_in_a_rendezvous_what_is_received_at_once_is_measured():
 
 
 def test_signals_are_measured_apart_and_models_without_sizes_say_so():
-    calls, bounds = toy(toys.Ack())
+    calls, bounds = toy_calls_and_bounds(toys.Ack())
     found = measure_sizes(calls, bounds)
-    contents = {t for state in whole_states(calls, bounds) for t in state.transit}
+    contents = {t for state in iter_full_states(calls, bounds) for t in state.transit}
     kinds = Counter(type(t.packet) for t in contents)
     assert (found.packets.count, found.signals.count) == (kinds[Packet], kinds[Signal]) and kinds[Signal] > 0
     assert found.packets.units is None and found.packets.bytes is None and found.largest is None
@@ -97,20 +99,20 @@ def test_the_signals_of_a_model_that_sizes_them():
         def control_units(self, packet):
             return packet.message.number
 
-    found = measure_sizes(*toy(Sized()))
+    found = measure_sizes(*toy_calls_and_bounds(Sized()))
     assert found.signals.bytes.mean == 7 and found.signals.units is None
     assert (found.packets.units.largest, found.largest.measure, found.largest.size) == (2, "units", 2)
     assert found.packets.bytes is None and len(found.largest.schedule) == 4  # the next send waits for the ack
 
 
 @pytest.mark.parametrize("size", [-1, 1.5, None, True])
-def test_a_size_that_is_none_is_a_fault_of_the_model(size):
+def test_an_invalid_size_is_a_model_error(size):
     class Wrong(toys.Ack):
         def control_bytes(self, packet):
             return size
 
     with pytest.raises(ModelError, match=r"Wrong\.control_bytes returned"):
-        measure_sizes(*toy(Wrong()))
+        measure_sizes(*toy_calls_and_bounds(Wrong()))
 
 
 def test_a_stopped_search_is_incomplete_and_shows_no_largest():
@@ -140,7 +142,7 @@ def test_the_command_prints_writes_and_traces_the_largest(capsys, tmp_path):
 
 
 @pytest.mark.parametrize("command", ["sizes", "compare"])
-def test_where_nothing_is_sent_nothing_was_measured(tmp_path, capsys, command):
+def test_the_result_is_incomplete_if_nothing_is_sent(tmp_path, capsys, command):
     (tmp_path / "mute.py").write_text(
         "from precede.models.rst import RST\nclass Mute(RST):\n    def send(self, state, message): return None\n"
     )

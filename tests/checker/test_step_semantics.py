@@ -12,7 +12,7 @@ from precede import check
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.errors import ModelError
-from precede.checker.identity import identical
+from precede.checker.identity import is_identical
 from precede.checker.incarnations import tag_message
 from precede.checker.loading import load_model
 from precede.checker.run import Run
@@ -25,7 +25,7 @@ RESTART = {"sends": 2, "crash": 1, "restart": 1}
 ENGINES = pytest.mark.parametrize("engine", ["states", "histories"])
 
 
-def violated(result):
+def counterexample_lengths(result):
     return {name: found.trace_length for name, found in result.properties.items() if found.verdict == "violated"}
 
 
@@ -61,12 +61,12 @@ def test_a_tag_is_hidden_from_equality_but_not_from_identity():
     plain = Message(1, 1, frozenset({2}))
     old, new = tag_message(plain, 0), tag_message(plain, 1)
     assert len({plain, old, new}) == 1 and repr(new) == repr(plain)
-    assert not identical(old, new) and identical(pickle.loads(pickle.dumps(new)), new)
+    assert not is_identical(old, new) and is_identical(pickle.loads(pickle.dumps(new)), new)
 
 
 def test_a_stale_message_is_delivered_twice_and_the_new_one_never():
     result = check(f"{STEPS}:Stale", processes=2, property=["Integrity", "Delivery"], **RESTART)
-    assert violated(result) == {"Integrity": 6, "Delivery": 6}
+    assert counterexample_lengths(result) == {"Integrity": 6, "Delivery": 6}
     assert [m for step in result.trace.steps for m, _ in step.delivered] in ([(1, 1)] * 2, [(2, 1)] * 2)
     assert replay(result.trace, f"{STEPS}:Stale").violation == "there"
 
@@ -84,7 +84,7 @@ def test_a_stale_message_is_delivered_twice_and_the_new_one_never():
 )
 def test_messages_with_one_number_stay_apart(model, processes, property, steps, engine):
     result = check(model, processes=processes, property=property, engine=engine, **RESTART)
-    assert result.holds if steps is None else violated(result) == {property: steps}
+    assert result.holds if steps is None else counterexample_lengths(result) == {property: steps}
 
 
 @pytest.mark.parametrize("maxsize", [None, 8])
@@ -116,7 +116,7 @@ def test_a_queue_keeps_old_and_new_messages_in_order(model, holds):
 @ENGINES
 def test_a_queue_violates_causal_order_when_its_own_crash_erases_a_message(engine):
     result = check(f"{STEPS}:Queue", processes=2, property="CausalOrder", engine=engine, **RESTART)
-    assert violated(result) == {"CausalOrder": 7}
+    assert counterexample_lengths(result) == {"CausalOrder": 7}
     assert [step.process for step in result.trace.steps if step.kind == "crash"] == [result.trace.violation.process]
 
 
@@ -156,9 +156,9 @@ def test_a_restarted_sender_that_delivers_its_old_message_violates_integrity(tmp
             return Step(state, echo, () if p.message in state else (p.message,))
 
     result = check(Echo, processes=2, sends=1, crash=1, restart=1, property="Integrity", trace=tmp_path / "t.json")
-    assert violated(result) == {"Integrity": 5} and "before its restart" in result
+    assert counterexample_lengths(result) == {"Integrity": 5} and "before its restart" in result
     assert len(read_trace(tmp_path / "t.json").steps) == 5
-    assert "Integrity" in violated(check("psync-requests", **RESTART))
+    assert "Integrity" in counterexample_lengths(check("psync-requests", **RESTART))
 
 
 def test_any_other_delivery_outside_the_destinations_is_an_error():
@@ -173,12 +173,12 @@ def test_any_other_delivery_outside_the_destinations_is_an_error():
 @ENGINES
 def test_at_send_keeps_the_deliveries_of_the_send(engine):
     result = check(f"{STEPS}:OwnTwice", self="at-send", sends=1, property="Integrity", engine=engine)
-    assert violated(result) == {"Integrity": 1}
+    assert counterexample_lengths(result) == {"Integrity": 1}
 
 
 def test_at_send_an_own_copy_that_waits_stays_in_transit():
     result = check(f"{STEPS}:NeverOwn", self="at-send", sends=1)
-    assert violated(result) == {"Delivery": 1}
+    assert counterexample_lengths(result) == {"Delivery": 1}
     assert len(result.trace.steps[0].waiting) == 1 and not result.trace.steps[0].held
     options = {"reading": "J-8b", "self": "at-send", "processes": 2, "sends": 3, "property": "Delivery"}
     assert check("jang", **options).verdict == "violated"
@@ -237,13 +237,13 @@ def test_a_model_may_call_its_own_state_crashed():
         def receive(self, state, p):
             return Step("crashed")
 
-    assert violated(check(Pretending, sends=1, property="Delivery")) == {"Delivery": 2}
+    assert counterexample_lengths(check(Pretending, sends=1, property="Delivery")) == {"Delivery": 2}
 
 
 @pytest.mark.parametrize("how", [{"engine": "states"}, {"engine": "histories"}, {"fingerprints": True}])
-def test_a_delay_in_a_state_goes_before_one_on_a_step_of_the_same_level(how):
+def test_the_shortest_needless_delay_is_reported_within_a_search_level(how):
     result = check(f"{STEPS}:Both", sends=1, property="NoNeedlessDelay", **how)
-    assert violated(result) == {"NoNeedlessDelay": 1} and result.shortest
+    assert counterexample_lengths(result) == {"NoNeedlessDelay": 1} and result.shortest
 
 
 def test_a_lasso_is_not_called_shortest():

@@ -7,7 +7,7 @@ import pytest
 
 from precede import check
 from precede.checker.stop_reason import INTERRUPTED, StopReason, reason_of
-from precede.checker.verdicts.outcomes import Ran, as_text, ran_of
+from precede.checker.verdicts.outcomes import TaskResult, deserialize_result, serialize_result
 
 
 @pytest.mark.parametrize(
@@ -29,7 +29,9 @@ def test_a_result_has_the_reason_and_the_released_sentence(options, reason, sent
 
 def test_the_reason_survives_details_and_other_processes():
     stopped = INTERRUPTED + "; the last call of the model was broken off"
-    from_worker = ran_of(as_text(Ran("states", {}, None, 0.0, stopped=stopped)), None).stopped
+    from_worker = deserialize_result(
+        serialize_result(TaskResult("states", {}, None, 0.0, stopped=stopped)), None
+    ).stopped
     for copy in (pickle.loads(pickle.dumps(stopped)), from_worker):
         assert (copy, reason_of(copy)) == (stopped, StopReason.INTERRUPT)
 

@@ -14,32 +14,32 @@ from pathlib import Path
 
 import pytest
 
-from fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, said
+from fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, format_messages
 from precede.checker.analyses import tlc_runs
-from precede.checker.analyses.tlc_runs import carry_out, exit_code
+from precede.checker.analyses.tlc_runs import exit_code, run_entry
 from precede.checker.cli import run
 from precede.checker.engine import Limits
-from precede.checker.exploration import examine
+from precede.checker.exploration import model_check
 from precede.checker.progress import Progress, ProgressLine
-from precede.checker.tlc.manifest import manifest
+from precede.checker.tlc.manifest import read_manifest
 
-SMALL, LARGE, *_ = (run for run in manifest() if run.model == "ses")
+SMALL, LARGE, *_ = (run for run in read_manifest() if run.model == "ses")
 """Two runs that hold."""
 
 
-def found(listed_run):
+def expected_tlc_output(listed_run):
     """Return TLC output with the counts that the manifest lists for this run."""
     generated, distinct = listed_run.transitions + 1, listed_run.states
     counts = f"{generated} states generated, {distinct} distinct states found, 0 states left on queue."
     depth = f"The depth of the complete state graph search is {listed_run.depth + 1}."
-    return said(STARTED, SUCCESS, (2199, 0, counts), (2194, 0, depth))
+    return format_messages(STARTED, SUCCESS, (2199, 0, counts), (2194, 0, depth))
 
 
 @pytest.fixture
 def all_of(java, tmp_path):
     """`precede tlc --all` as a process. Java answers the first one, and works at the next for ever."""
     again = f"test -e '{tmp_path}/again' && echo $$ > '{tmp_path}/pid' && exec sleep 60; touch '{tmp_path}/again'"
-    java("", f"{again}; cat <<'END'\n{found(SMALL)}END")
+    java("", f"{again}; cat <<'END'\n{expected_tlc_output(SMALL)}END")
     command = [sys.executable, "-m", "precede.checker.cli", "tlc", "--all", SMALL.name]
     ours = subprocess.Popen([*command, "--json", str(tmp_path / "runs.json")], stdout=subprocess.PIPE, text=True,
                             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.default_int_handler))  # fmt: skip
@@ -49,7 +49,7 @@ def all_of(java, tmp_path):
 
 
 @pytest.mark.parametrize("asked", [signal.SIGINT, pytest.param(signal.SIGTERM, marks=pytest.mark.sweep)])
-def test_a_run_is_shown_before_the_next_one_ends_and_a_signal_ends_everything(all_of, tmp_path, asked):
+def test_results_are_printed_at_once_and_a_signal_stops_all_processes(all_of, tmp_path, asked):
     assert all_of.stdout.readline().split()[:2] == ["run", "readings"]
     assert all_of.stdout.readline().split()[:2] == [SMALL.name, "holds"]
     pid = tmp_path / "pid"
@@ -63,21 +63,21 @@ def test_a_run_is_shown_before_the_next_one_ends_and_a_signal_ends_everything(al
 
 
 def test_a_run_that_precede_did_not_finish_is_incomplete(java, monkeypatch):
-    java(found(SMALL))
-    monkeypatch.setattr(tlc_runs, "examine", lambda asked, _: examine(replace(asked, limits=Limits(states=10))))
-    outcome = carry_out(SMALL)
+    java(expected_tlc_output(SMALL))
+    monkeypatch.setattr(tlc_runs, "model_check", lambda asked, _: model_check(replace(asked, limits=Limits(states=10))))
+    outcome = run_entry(SMALL)
     assert outcome.differences == ("precede is incomplete: the limit of 10 states was reached",)
     assert (outcome.disagrees, exit_code([outcome], 1)) == (False, 3)
 
 
 def test_counts_that_differ_are_a_disagreement(java):
-    java(said(STARTED, SUCCESS, TOTALS, DEPTH))
-    outcome = carry_out(SMALL)
+    java(format_messages(STARTED, SUCCESS, TOTALS, DEPTH))
+    outcome = run_entry(SMALL)
     assert f"states: the manifest {SMALL.states}, TLC 7" in outcome.differences and exit_code([outcome], 1) == 1
 
 
 def test_ctrl_c_in_the_search_of_precede_ends_the_rest_as_well(java):
-    java(found(SMALL))
+    java(expected_tlc_output(SMALL))
 
     def interrupt(progress: Progress) -> None:
         os.kill(os.getpid(), signal.SIGINT)
@@ -85,14 +85,14 @@ def test_ctrl_c_in_the_search_of_precede_ends_the_rest_as_well(java):
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         with pytest.raises(KeyboardInterrupt):
-            carry_out(SMALL, on_progress=interrupt)
+            run_entry(SMALL, on_progress=interrupt)
     finally:
         signal.signal(signal.SIGINT, before)
 
 
 def test_ctrl_c_in_tlc_ends_the_comparison_of_one_model_too(java, capsys, monkeypatch):
     """Precede does not begin its own search after it."""
-    java(said(STARTED, PROGRESS), "exec sleep 60")
+    java(format_messages(STARTED, PROGRESS), "exec sleep 60")
     monkeypatch.setattr("precede.checker.engine.explore", None)
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     monkeypatch.setattr(ProgressLine, "__call__", lambda _, seen: seen.states and signal.raise_signal(signal.SIGINT))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from precede.checker.tlc import coverage
-from precede.checker.tlc.coverage import Reported, action_counts, reported
+from precede.checker.tlc.coverage import CoverageEntry, parse_coverage_entry, sum_action_counts
 
 SOURCE = r"""---- MODULE Relay ----
 Move == \E packet \in AllInTransit : Receive(packet)
@@ -21,7 +21,7 @@ Next ==
 
 @pytest.fixture(autouse=True)
 def relay(monkeypatch):
-    monkeypatch.setattr(coverage, "source_of", lambda module: SOURCE if module == "Relay" else "")
+    monkeypatch.setattr(coverage, "read_module", lambda module: SOURCE if module == "Relay" else "")
 
 
 @pytest.mark.parametrize(
@@ -36,21 +36,26 @@ def relay(monkeypatch):
         ("<Init line 5, col 1 to line 5, col 4 of module Elsewhere>", "Init"),
     ],
 )
-def test_an_action_has_the_name_of_what_is_applied_where_that_is_all_there_is(head, name):
-    assert reported(f"{head}: 3:15") == Reported(name, 3, 15)
+def test_an_action_that_only_applies_an_operator_takes_its_name(head, name):
+    assert parse_coverage_entry(f"{head}: 3:15") == CoverageEntry(name, 3, 15)
 
 
 def test_another_message_is_no_action():
-    assert reported("<TypeOK line 30, col 1 to line 30, col 6 of module RST>") is None
+    assert parse_coverage_entry("<TypeOK line 30, col 1 to line 30, col 6 of module RST>") is None
 
 
-def test_the_parts_of_an_action_are_one():
-    reports = [Reported("Send", 1, 2), Reported("Receive", 0, 4), Reported("Send", 3, 5), Reported("Pass", 0, 0)]
-    counts = action_counts(reports, counts_states=True, counts_steps=True)
+def test_counts_of_the_same_action_are_summed():
+    reports = [
+        CoverageEntry("Send", 1, 2),
+        CoverageEntry("Receive", 0, 4),
+        CoverageEntry("Send", 3, 5),
+        CoverageEntry("Pass", 0, 0),
+    ]
+    counts = sum_action_counts(reports, counts_states=True, counts_steps=True)
     assert counts == (("Send", 7, 4, False), ("Receive", 4, 0, False), ("Pass", 0, 0, True))
 
 
-def test_what_tlc_does_not_count_is_not_said():
-    (walks,) = action_counts([Reported("Send", 0, 2)], counts_states=False, counts_steps=True)
-    (fair,) = action_counts([Reported("Send", 1, 2)], counts_states=True, counts_steps=False)
+def test_counts_that_tlc_does_not_provide_are_none():
+    (walks,) = sum_action_counts([CoverageEntry("Send", 0, 2)], counts_states=False, counts_steps=True)
+    (fair,) = sum_action_counts([CoverageEntry("Send", 1, 2)], counts_states=True, counts_steps=False)
     assert walks == ("Send", 2, None, False) and fair == ("Send", None, 1, False)

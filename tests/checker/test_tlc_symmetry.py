@@ -7,23 +7,23 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.engine import whole_states
+from precede.checker.engine import iter_full_states
 from precede.checker.errors import UsageError
 from precede.checker.loading import load_model
 from precede.checker.result import ReceiveEvent, Schedule, SendEvent
 from precede.checker.run import Run
-from precede.checker.tlc import compare_orbits, declared, require_symmetry, schedule_of
-from precede.checker.tlc.mapping import image_of
-from precede.checker.tlc.schedule import whole_state
-from precede.checker.tlc.symmetry import namings
-from precede.checker.tlc.values import parse, parse_state
+from precede.checker.tlc import compare_orbits, declared, require_symmetry, trace_to_schedule
+from precede.checker.tlc.mapping import map_state
+from precede.checker.tlc.schedule import get_full_state
+from precede.checker.tlc.symmetry import iter_permutations
+from precede.checker.tlc.values import parse_state, parse_value
 
 BOUNDS = Bounds(processes=3, sends=1, dests="unicast")
 EMPTY = "[sent |-> {}, delivered |-> {}]"
 MATRIX = "({0} :> ({0} :> 0 @@ {1} :> {4} @@ {2} :> 0) @@ {1} :> {3} @@ {2} :> {3})"
 
 
-def printed(sender: str, to: str, other: str, *, received: bool) -> str:
+def format_state(sender: str, to: str, other: str, *, received: bool) -> str:
     """A state of RST after one send, as TLC prints it with model values for the processes."""
     zero = f"({sender} :> 0 @@ {to} :> 0 @@ {other} :> 0)"
     nothing = f"({sender} :> {zero} @@ {to} :> {zero} @@ {other} :> {zero})"
@@ -42,7 +42,7 @@ def printed(sender: str, to: str, other: str, *, received: bool) -> str:
     )
 
 
-def initial() -> str:
+def format_initial_state() -> str:
     zero = "(p1 :> 0 @@ p2 :> 0 @@ p3 :> 0)"
     matrix = f"(p1 :> {zero} @@ p2 :> {zero} @@ p3 :> {zero})"
     return (
@@ -51,23 +51,27 @@ def initial() -> str:
     )
 
 
-SENT, RECEIVED = printed("p1", "p2", "p3", received=False), printed("p1", "p2", "p3", received=True)
-RENAMED = printed("p3", "p1", "p2", received=True)
+SENT, RECEIVED = format_state("p1", "p2", "p3", received=False), format_state("p1", "p2", "p3", received=True)
+RENAMED = format_state("p3", "p1", "p2", received=True)
 
 
-def calls() -> ModelCalls:
+def rst_calls() -> ModelCalls:
     return ModelCalls(load_model("rst"), BOUNDS)
 
 
-def compared(tmp_path, *states: str):
+def compare_with_dump(tmp_path, *states: str):
     dump = tmp_path / "states.dump"
     dump.write_text("".join(f"State {n}:\n{state}\n" for n, state in enumerate(states, 1)))
-    return compare_orbits("rst", whole_states(calls(), BOUNDS), dump)
+    return compare_orbits("rst", iter_full_states(rst_calls(), BOUNDS), dump)
 
 
-def test_a_state_is_named_in_every_way_its_own_numbers_first():
-    image = {"past": parse("(p1 :> 0 @@ p2 :> 7)"), "dests": parse("{p2}"), "pair": parse("<<p1, 1>>")}
-    assert list(namings(image)) == [
+def test_namings_yields_every_permutation_with_the_identity_first():
+    image = {
+        "past": parse_value("(p1 :> 0 @@ p2 :> 7)"),
+        "dests": parse_value("{p2}"),
+        "pair": parse_value("<<p1, 1>>"),
+    }
+    assert list(iter_permutations(image)) == [
         {"past": (0, 7), "dests": frozenset({2}), "pair": (1, 1)},
         {"past": (7, 0), "dests": frozenset({1}), "pair": (2, 1)},
     ]
@@ -75,37 +79,37 @@ def test_a_state_is_named_in_every_way_its_own_numbers_first():
 
 def test_where_processes_are_numbers_there_is_one_naming():
     image = {"past": (0, 7), "dests": frozenset({2})}
-    assert list(namings(image)) == [image]
+    assert list(iter_permutations(image)) == [image]
 
 
-def test_one_state_of_each_kind_stands_for_all_of_ours(tmp_path):
-    sets = compared(tmp_path, initial(), SENT, RECEIVED)
+def test_one_state_per_orbit_covers_all_states_of_precede(tmp_path):
+    sets = compare_with_dump(tmp_path, format_initial_state(), SENT, RECEIVED)
     assert (sets.common, sets.only_ours, sets.only_tlc, sets.orbits, sets.kept) == (13, 0, 0, 3, 3) and sets.equal
 
 
-def test_a_missing_kind_of_state_is_missing_under_all_names(tmp_path):
-    sets = compared(tmp_path, initial(), SENT)
+def test_a_missing_orbit_is_counted_with_all_its_states(tmp_path):
+    sets = compare_with_dump(tmp_path, format_initial_state(), SENT)
     assert (sets.common, sets.only_ours, sets.only_tlc) == (7, 6, 0) and not sets.equal
 
 
 def test_a_wrong_state_is_found_under_all_names(tmp_path):
-    sets = compared(tmp_path, initial(), SENT, RECEIVED.replace("p2 :> 1", "p2 :> 2"))
+    sets = compare_with_dump(tmp_path, format_initial_state(), SENT, RECEIVED.replace("p2 :> 1", "p2 :> 2"))
     assert (sets.common, sets.only_ours, sets.only_tlc) == (7, 6, 6) and not sets.equal
 
 
 def test_a_state_that_is_kept_twice_is_noticed(tmp_path):
-    sets = compared(tmp_path, initial(), SENT, RECEIVED, RENAMED)
+    sets = compare_with_dump(tmp_path, format_initial_state(), SENT, RECEIVED, RENAMED)
     assert (sets.only_ours, sets.only_tlc, sets.orbits, sets.kept) == (0, 0, 3, 4) and not sets.equal
 
 
 def test_a_trace_whose_names_change_on_the_way_is_one_run():
-    trace = [parse_state(state) for state in (initial(), SENT, RENAMED)]
+    trace = [parse_state(state) for state in (format_initial_state(), SENT, RENAMED)]
     schedule: Schedule = (SendEvent(1, frozenset({2})), ReceiveEvent(2, (1, 1)))
-    assert schedule_of(calls(), BOUNDS, trace) == schedule
-    run = Run(calls(), BOUNDS)
+    assert trace_to_schedule(rst_calls(), BOUNDS, trace) == schedule
+    run = Run(rst_calls(), BOUNDS)
     for event in schedule:
         run.apply(event)
-    assert image_of("rst", whole_state(run)) in namings(trace[-1])
+    assert map_state("rst", get_full_state(run)) in iter_permutations(trace[-1])
 
 
 @pytest.mark.parametrize(
@@ -121,8 +125,8 @@ def test_a_trace_whose_names_change_on_the_way_is_one_run():
     ],
 )
 def test_symmetry_is_refused_where_processes_are_compared(monkeypatch, source, says):
-    monkeypatch.setattr(declared, "source_of", lambda module: source if module == "RST" else "")
-    monkeypatch.setattr(declared, "modules_of", lambda module: (module, "CausalSystem"))
+    monkeypatch.setattr(declared, "read_module", lambda module: source if module == "RST" else "")
+    monkeypatch.setattr(declared, "list_extended_modules", lambda module: (module, "CausalSystem"))
     if says is None:
         require_symmetry("rst", {}, BOUNDS)
         return

@@ -7,7 +7,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from precede.checker.tlc.values import Function, NotAValue, Process, function, parse, parse_state, record, show
+from precede.checker.tlc.values import (
+    Function,
+    Process,
+    TlaParseError,
+    format_value,
+    function,
+    parse_state,
+    parse_value,
+    record,
+)
 
 VALUES = st.recursive(
     st.integers() | st.text() | st.integers(1, 20).map(Process),
@@ -40,29 +49,29 @@ VALUES = st.recursive(
     ],
 )
 def test_a_printed_value_is_read(text, value):
-    assert parse(text) == value
+    assert parse_value(text) == value
 
 
 def test_a_record_is_the_function_on_its_field_names():
-    assert parse("[a |-> 1, b |-> 2]") == parse('("b" :> 2 @@ "a" :> 1)')
-    assert parse("[a |-> 1]")["a"] == 1
+    assert parse_value("[a |-> 1, b |-> 2]") == parse_value('("b" :> 2 @@ "a" :> 1)')
+    assert parse_value("[a |-> 1]")["a"] == 1
 
 
 @given(VALUES)
-def test_what_is_shown_is_read_back(value):
-    assert parse(show(value)) == value
+def test_parse_inverts_show(value):
+    assert parse_value(format_value(value)) == value
 
 
 @pytest.mark.parametrize(
     "text",
     ["", "<<1", "{1 2}", "[a 1]", "[a |-> ]", "(1 :> 2 @@", "1 2", "p0", "q1", "/\\", '"open', "(1 -> 2)", "[a |-> 1"],
 )
-def test_what_is_no_value_is_refused(text):
-    with pytest.raises(NotAValue):
-        parse(text)
+def test_a_malformed_value_is_refused(text):
+    with pytest.raises(TlaParseError):
+        parse_value(text)
 
 
-def test_a_state_is_its_variables():
+def test_a_state_is_parsed_into_its_variables():
     assert parse_state("/\\ LOG = << {},\n   {1} >>\n/\\ SR = <<<<0, 0>>>>\n") == {
         "LOG": (frozenset(), frozenset({1})),
         "SR": ((0, 0),),
@@ -70,6 +79,6 @@ def test_a_state_is_its_variables():
     assert parse_state("clock = 3\n") == {"clock": 3}
 
 
-def test_what_is_no_state_is_refused():
-    with pytest.raises(NotAValue):
+def test_a_malformed_state_is_refused():
+    with pytest.raises(TlaParseError):
         parse_state("Stuttering")

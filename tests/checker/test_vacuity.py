@@ -73,7 +73,7 @@ def test_a_sender_that_only_waits_for_an_acknowledgement_is_not_blocked(polls):
     assert result.holds and result.warnings == [] and result.sending["reached"] == 2
 
 
-def test_sends_that_the_bound_itself_forbids_are_not_missed():
+def test_sends_that_the_bound_forbids_cause_no_warning():
     result = check(NO_ACKS, sends_per_process=1, property="SendProgress")
     assert result.holds and result.warnings == [] and result.sending["allowed"] == 3
 

@@ -9,7 +9,7 @@ import pyarrow as pa
 from pyarrow import parquet
 
 
-def rows(events):
+def to_records(events):
     return [
         {"process": f"p{p}", "kind": kind, "message": m, "destinations": d and [f"p{q}" for q in d], "time": i + 0.5}
         for i, (p, kind, m, d) in enumerate(events)
@@ -20,22 +20,22 @@ def ndjson(records):
     return "".join(json.dumps({k: v for k, v in record.items() if v is not None}) + "\n" for record in records)
 
 
-def table(events, separator):
+def to_csv(events, separator):
     out = io.StringIO()
     writer = csv.writer(out, delimiter=separator)
     writer.writerows([["Export of the test run"], [], ["Node", "Action", "Message ID", "To", "Time (s)"]])
-    for p, kind, m, d, time in map(dict.values, rows(events)):
+    for p, kind, m, d, time in map(dict.values, to_records(events)):
         writer.writerows([[p, kind.upper(), m, ", ".join(d or ()), str(time).replace(".", ",")], [""] * 5])
     return out.getvalue()
 
 
-def columns(events):
+def to_parquet(events):
     out = io.BytesIO()
-    parquet.write_table(pa.Table.from_pylist(rows(events)), out)
+    parquet.write_table(pa.Table.from_pylist(to_records(events)), out)
     return out.getvalue()
 
 
-def of_services(events):
+def to_service_log(events):
     words = {"send": "MessagePublished", "deliver": "consuming", "other": "ack"}
     return ndjson(
         {"host": "box", "service": f"p{p}", "message": "at work", "data": {"op": words[k], "id": m}}
@@ -43,7 +43,7 @@ def of_services(events):
     )
 
 
-def numbered(events, field):
+def to_numbered_log(events, field):
     """Return a log with sequence numbers per sender as ids; `field` names the sender or its topic."""
     ids = {}
     for p, kind, m, _ in events:
@@ -52,8 +52,8 @@ def numbered(events, field):
     return ndjson({"node": f"p{p}", "type": kind, **ids.get(m, {})} for p, kind, m, _ in events)
 
 
-def prefixed(events, prefix):
-    return "".join(prefix.format(row.pop("process")) + ndjson([row]) for row in rows(events))
+def to_prefixed_log(events, prefix):
+    return "".join(prefix.format(row.pop("process")) + ndjson([row]) for row in to_records(events))
 
 
 def sentences(events):
@@ -75,29 +75,29 @@ def spans(events):
     ]})  # fmt: skip
 
 
-BY_LINES = {
-    "NDJSON": lambda events: ndjson(rows(events)),
-    "PowerShell": lambda events: ndjson(rows(events)).replace("\n", "\r\n").encode("utf-16"),
-    "services": of_services,
+LINE_WRITERS = {
+    "NDJSON": lambda events: ndjson(to_records(events)),
+    "PowerShell": lambda events: ndjson(to_records(events)).replace("\n", "\r\n").encode("utf-16"),
+    "services": to_service_log,
     "a line for each destination": lambda events: ndjson(
-        row | {"destinations": d} for row in rows(events) for d in row["destinations"] or [None]
+        row | {"destinations": d} for row in to_records(events) for d in row["destinations"] or [None]
     ),
-    "numbers for each sender": lambda events: numbered(events, "sender"),
-    "numbers for each topic": lambda events: numbered(events, "topic"),
-    "docker compose": lambda events: prefixed(events, "\x1b[36m{}-1  | \x1b[0m"),
-    "kubectl": lambda events: prefixed(events, "[pod/{}-7d4b9c-x2x/app] 2024-02-29T10:00:00.123456789Z "),
-    "CSV": lambda events: table(events, ",").encode("utf-8-sig"),
-    "CSV with semicolons": lambda events: table(events, ";").replace("\r\n", "\r"),
-    "TSV": lambda events: table(events, "\t").encode("utf-16-le"),
+    "numbers for each sender": lambda events: to_numbered_log(events, "sender"),
+    "numbers for each topic": lambda events: to_numbered_log(events, "topic"),
+    "docker compose": lambda events: to_prefixed_log(events, "\x1b[36m{}-1  | \x1b[0m"),
+    "kubectl": lambda events: to_prefixed_log(events, "[pod/{}-7d4b9c-x2x/app] 2024-02-29T10:00:00.123456789Z "),
+    "CSV": lambda events: to_csv(events, ",").encode("utf-8-sig"),
+    "CSV with semicolons": lambda events: to_csv(events, ";").replace("\r\n", "\r"),
+    "TSV": lambda events: to_csv(events, "\t").encode("utf-16-le"),
     "logfmt": lambda events: "".join(
         f'level=info node=p{p} event={k} id={m or ""} msg="a b"\n' for p, k, m, _ in events
     ),
     "sentences": sentences,
 }
-WRITERS = BY_LINES | {
-    "gzip": lambda events: gzip.compress(ndjson(rows(events)).encode()),
-    "JSON array": lambda events: json.dumps(rows(events), indent=2),
-    "JSON object": lambda events: json.dumps({"version": 1, "events": rows(events)}),
-    "Parquet": columns,
+WRITERS = LINE_WRITERS | {
+    "gzip": lambda events: gzip.compress(ndjson(to_records(events)).encode()),
+    "JSON array": lambda events: json.dumps(to_records(events), indent=2),
+    "JSON object": lambda events: json.dumps({"version": 1, "events": to_records(events)}),
+    "Parquet": to_parquet,
     "OpenTelemetry": spans,
 }

@@ -15,7 +15,7 @@ TRIANGLE = """\
 """
 
 
-def audited(capsys, *arguments):
+def run_audit(capsys, *arguments):
     """Run `precede audit`; return its exit code and its JSON."""
     code = run(["audit", *map(str, arguments), "--json", "-"])
     printed = capsys.readouterr()
@@ -23,7 +23,7 @@ def audited(capsys, *arguments):
     return code, json.loads(printed.out)
 
 
-def written(folder, text, name="x.ndjson"):
+def write_log(folder, text, name="x.ndjson"):
     path = folder / name
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
     return path

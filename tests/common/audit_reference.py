@@ -6,7 +6,7 @@ import random
 import networkx as nx
 import pyarrow as pa
 
-from precede.checker.pipeline.audit.readers.records import normalised
+from precede.checker.pipeline.audit.readers.records import normalise_table
 
 
 def random_run(seed, processes=4, messages=7, self_addressed=False, lost=0.1):
@@ -30,7 +30,7 @@ def random_run(seed, processes=4, messages=7, self_addressed=False, lost=0.1):
     return events
 
 
-def as_events(events, lines=None):
+def to_event_table(events, lines=None):
     """Convert a run to the audit's Arrow table of events."""
     columns = {
         "process": pa.array([str(p) for p, *_ in events]),
@@ -38,7 +38,7 @@ def as_events(events, lines=None):
         "message": pa.array([m for _, _, m, _ in events], pa.string()),
         "destinations": pa.array([d and [str(q) for q in d] for *_, d in events], pa.list_(pa.string())),
     }  # fmt: skip
-    return normalised(pa.table(columns), lines or list(range(1, len(events) + 1)), 0, "x")
+    return normalise_table(pa.table(columns), lines or list(range(1, len(events) + 1)), 0, "x")
 
 
 class Reference:

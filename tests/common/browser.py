@@ -18,7 +18,7 @@ ARGUMENTS = (
 )
 
 
-def why_none() -> str | None:
+def unavailable_reason() -> str | None:
     """Return why no browser can be started here, or None if one can."""
     try:
         import selenium  # noqa: F401
@@ -30,7 +30,7 @@ def why_none() -> str | None:
 
 
 @contextmanager
-def started(size: tuple[int, int] = SIZE) -> Iterator[Any]:
+def start_browser(size: tuple[int, int] = SIZE) -> Iterator[Any]:
     """Start a browser that logs console output and network requests."""
     from selenium import webdriver
     from selenium.webdriver.chrome.service import Service
@@ -48,12 +48,12 @@ def started(size: tuple[int, int] = SIZE) -> Iterator[Any]:
         driver.quit()
 
 
-def console(driver: Any) -> list[str]:
+def console_messages(driver: Any) -> list[str]:
     """Return the console messages since the last call."""
     return [entry["message"] for entry in driver.get_log("browser")]
 
 
-def requests(driver: Any) -> list[str]:
+def requested_urls(driver: Any) -> list[str]:
     """Return the URLs requested since the last call."""
     messages = [json.loads(entry["message"])["message"] for entry in driver.get_log("performance")]
     return [m["params"]["request"]["url"] for m in messages if m["method"] == "Network.requestWillBeSent"]
@@ -76,7 +76,7 @@ def press(browser, *keys):
     ActionChains(browser).send_keys(*keys).perform()
 
 
-def step_of(browser):
+def current_step(browser):
     """The step that is shown."""
     return int(browser.execute_script("return document.querySelector('input[type=range]').value"))
 
@@ -100,13 +100,13 @@ def texts(browser, selector):
     )
 
 
-def choose(browser, words):
+def click_button(browser, words):
     """Click the first button whose text starts with these words."""
     browser.find_element("xpath", f'//button[starts-with(normalize-space(.), "{words}")]').click()
 
 
 @contextmanager
-def phone(browser):
+def phone_screen(browser):
     """A screen that is 390 pixels wide."""
     metrics = {"width": 390, "height": 844, "deviceScaleFactor": 1, "mobile": False}
     browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", metrics)

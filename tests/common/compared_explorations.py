@@ -36,7 +36,7 @@ def in_memory(model: Model, bounds: Bounds, properties: Any = PROPERTIES) -> Res
     return explore(calls_of(model, bounds), bounds, properties)
 
 
-def said(result: Result) -> dict[str, Any]:
+def comparable_fields(result: Result) -> dict[str, Any]:
     """Return the parts of a result on which both engines must agree: counts, verdicts, trace lengths."""
     counts = (result.distinct_states, result.transitions, result.depth, result.local_states, result.packets)
     return {
@@ -49,7 +49,7 @@ def said(result: Result) -> dict[str, Any]:
     }
 
 
-def assert_runs(model: Model, bounds: Bounds, result: Result) -> None:
+def assert_counterexamples_replay(model: Model, bounds: Bounds, result: Result) -> None:
     """Assert that every counterexample is a run of the model."""
     for p in result.properties:
         if p.witness is not None:

@@ -14,26 +14,26 @@ from functools import cmp_to_key
 from itertools import product
 from types import SimpleNamespace
 
-from precede.checker.symbolic.induction.formula_steps import choose_heads, steps_of
+from precede.checker.symbolic.induction.formula_steps import bind_queue_heads, evaluate_steps
 from precede.checker.symbolic.induction.samples import Samples
 from precede.checker.symbolic.lifting import shapes
 from precede.checker.symbolic.lifting import terms as f
 from precede.checker.symbolic.lifting import values as v
 from precede.checker.symbolic.lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
-from precede.checker.symbolic.lifting.concrete import parts_of, tabulate
-from precede.checker.symbolic.lifting.evaluation import World
-from precede.checker.symbolic.lifting.looping import lift_with_loops
+from precede.checker.symbolic.lifting.concrete import field_values, tabulate
+from precede.checker.symbolic.lifting.evaluation import Interpretation
+from precede.checker.symbolic.lifting.looping import translate_with_loops
 from precede.checker.symbolic.lifting.operators import Slice
-from precede.checker.symbolic.lifting.passes import Passes
-from precede.checker.symbolic.lifting.scopes import Once
+from precede.checker.symbolic.lifting.passes import ScanInterpreter
+from precede.checker.symbolic.lifting.scopes import OneShotIterator
 from precede.checker.symbolic.lifting.shapes import Entries, Fields, Fixed, Scalar, Vector
-from precede.checker.symbolic.lifting.texts import Text, Words
+from precede.checker.symbolic.lifting.texts import SymString, Words
 from precede.models import Message, Packet
 
 INT, PROCESS = Scalar(f.INT), Scalar(f.PROCESS)
 VECTOR, PAIR = Vector(tuple, INT), Fields(tuple, (PROCESS, INT))
 ARGUMENTS = Fields(tuple, (
-    Fixed(f.COUNT), PROCESS, PROCESS, PROCESS, INT, VECTOR, VECTOR, Vector(tuple, VECTOR),
+    Fixed(f.PROCESS_COUNT), PROCESS, PROCESS, PROCESS, INT, VECTOR, VECTOR, Vector(tuple, VECTOR),
     Entries(frozenset, PROCESS), Entries(frozenset, PAIR), Entries(tuple, PAIR),
 ))  # fmt: skip
 NUMBERS = (0, 1, 2, 3, -1, -300, 60, 255, 256, 257, 1000, 2**31, 2**64, 2**64 + 1)
@@ -64,7 +64,7 @@ def load(source, tree=None, **names):
     return SimpleNamespace(**names)
 
 
-class Recorder(ast.NodeTransformer):
+class IntegerRecorder(ast.NodeTransformer):
     """Collects the integers that a program computes: the quantifiers of its formulas range over these."""
 
     def __init__(self, source):
@@ -105,16 +105,16 @@ def random_arguments(random):
 
 
 def obligations_hold(handler, world):
-    choose_heads(handler, world)
+    bind_queue_heads(handler, world)
     formulas = (one.formula for one in handler.obligations)
-    return all(world.value(f.forall([x for x in one.free if x not in world.variables], one)) for one in formulas)
+    return all(world.evaluate(f.forall([x for x in one.free if x not in world.variables], one)) for one in formulas)
 
 
 def instances(branch, world, at):
     """Return the item of a branch with each assignment that passes its test, in the order of the branch."""
     keys = product(*(world.domains[x.sort] for x in branch.bound))
     found = {
-        key: full for key in keys if world.value(branch.test, full := at | dict(zip(branch.bound, key, strict=True)))
+        key: full for key in keys if world.evaluate(branch.test, full := at | dict(zip(branch.bound, key, strict=True)))
     }
     order = branch.ahead and cmp_to_key(lambda a, b: -1 if world.tables.get(branch.ahead, {}).get(a + b) else 1)
     return [(branch.item, found[key]) for key in sorted(found, key=order)]
@@ -123,21 +123,23 @@ def instances(branch, world, at):
 def matches(value, real, world, at, typed=True):
     """Return whether a symbolic value denotes the Python value."""
     if isinstance(value, f.Term):
-        return world.value(value, at) == real and (not typed or type(real) is (bool if value.sort == f.BOOL else int))
+        return world.evaluate(value, at) == real and (
+            not typed or type(real) is (bool if value.sort == f.BOOL else int)
+        )
     if isinstance(value, v.Maybe):
-        return matches(value.value, real, world, at, typed) if world.value(value.test, at) else real is None
-    if isinstance(value, v.Truth):
-        return bool(world.value(value.test, at)) == bool(real)
-    if isinstance(value, Text):
-        return Words(value.words).chosen([world.value(test, at) for test in value.tests]) == real
+        return matches(value.value, real, world, at, typed) if world.evaluate(value.test, at) else real is None
+    if isinstance(value, v.TruthOnly):
+        return bool(world.evaluate(value.test, at)) == bool(real)
+    if isinstance(value, SymString):
+        return Words(value.words).select([world.evaluate(test, at) for test in value.tests]) == real
     if isinstance(value, Slice):
         return matches(value.items(), real, world, at, typed)
-    if not isinstance(value, v.Row | v.Many):
+    if not isinstance(value, v.SymTuple | v.SymCollection):
         return value == real
     if typed and value.kind not in (type(real), object, v.Keys, v.Mixed):
         return False
-    if isinstance(value, v.Row):
-        parts = real if isinstance(real, list) else parts_of(real)
+    if isinstance(value, v.SymTuple):
+        parts = real if isinstance(real, list) else field_values(real)
         return len(parts) == len(value.items) and all(
             matches(item, part, world, at, typed) for item, part in zip(value.items, parts, strict=True)
         )
@@ -167,15 +169,15 @@ def collection_matches(value, real, world, at, typed):
 
 def compare_function(source, random, inputs=12):
     """Count the outcomes of the function `code` on random inputs. Raises Outside, or AssertionError at a difference."""
-    code, run = load(source).code, Passes("multicast", ("generated.py", 1))
-    value = run.call(code, list(shapes.generic(ARGUMENTS, "in").items), {})
-    if is_lazy := isinstance(value.value if isinstance(value, v.Maybe) else value, Once):
-        value = run.items(value)
+    code, run = load(source).code, ScanInterpreter("multicast", ("generated.py", 1))
+    value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
+    if is_lazy := isinstance(value.value if isinstance(value, v.Maybe) else value, OneShotIterator):
+        value = run.iterate(value)
     handler = SimpleNamespace(obligations=run.obligations, choices=run.choices.made.values())
-    recorder, outcomes = Recorder(source), Counter()
+    recorder, outcomes = IntegerRecorder(source), Counter()
     for _ in range(inputs):
         tabulate(ARGUMENTS, arguments := random_arguments(random), "in", tables := {})
-        world = World(arguments[0], recorder.integers(arguments), tables, {ME: 1})
+        world = Interpretation(arguments[0], recorder.integers(arguments), tables, {ME: 1})
         world.tables = MeteredTables(world.tables)
         try:
             real = tuple(code(*arguments)) if is_lazy else code(*arguments)
@@ -207,7 +209,7 @@ def random_backlog(random, n):
 def compare_model(source, random, inputs=3):
     """As `compare_function`, for `M.receive`: its step must be one move followed by iterations of the loop."""
     model, outcomes = load(source).M(), Counter()
-    protocol = lift_with_loops(model, "multicast")
+    protocol = translate_with_loops(model, "multicast")
     for _ in range(inputs):
         packet, *backlog = random_backlog(random, n := random.choice([2, 3, 7]))
         state = model.start(n, n)._replace(clock=tuple(random.choices([0, 0, 2], k=n)), buffer=frozenset(backlog))
@@ -229,11 +231,11 @@ def replay(protocol, start, packet, real):
         handler, state, delivered = todo.pop()
         tabulate(protocol.state, state, STATE, tables := {DEST: dests})
         tabulate(protocol.control, packet.control, CONTROL, tables)
-        world = World(n, numbers, tables, {ME: n, SENDER: packet.sender, NUMBER: packet.message.number})
+        world = Interpretation(n, numbers, tables, {ME: n, SENDER: packet.sender, NUMBER: packet.message.number})
         if not obligations_hold(handler, world):
             return False
         for move in handler.moves:
-            for after, _, more in steps_of(protocol, replace(handler, moves=[move]), world, Samples()):
+            for after, _, more in evaluate_steps(protocol, replace(handler, moves=[move]), world, Samples()):
                 so_far = () if raised else delivered + more
                 if not move.then and not raised and (after, so_far) == (real.state, real.delivered):
                     return True

@@ -13,39 +13,39 @@ from random import Random
 from typing import Any
 from unittest.mock import patch
 
-from precede.checker.answer import answer
+from precede.checker.answer import check_problem
 from precede.checker.calls import ModelCalls
 from precede.checker.engine import random_walks
 from precede.checker.engine.past_detail import FULL
 from precede.checker.errors import ConfigurationError, UsageError
-from precede.checker.exploration import examine
+from precede.checker.exploration import model_check
 from precede.checker.histories import explore_histories
-from precede.checker.histories.check import DUPLICATES_ANYWHERE, NOT_EXACT
+from precede.checker.histories.check import DUPLICATES_NOTE, INEXACT_NOTE
 from precede.checker.loading import load_model
 from precede.checker.pipeline.explore.outcome import explore_on_spark
-from precede.checker.properties import NAMES, is_global, name_of, select_properties
-from precede.checker.question import Question, Search
+from precede.checker.properties import BUILT_IN_PROPERTIES, is_global, property_name, select_properties
+from precede.checker.question import Problem, SearchOptions
 from precede.checker.result import PropertyResult, Result
 from precede.checker.scenario import parse_scenario, scripted_bounds
 from precede.checker.seeking import walks
-from precede.checker.seeking.search import Seeking
-from precede.checker.trace import read_trace, record, write_trace
+from precede.checker.seeking.search import GuidedSearch
+from precede.checker.trace import read_trace, record_trace, write_trace
 from precede.checker.trace.replay import replay
-from precede.checker.vacuity import require_finished_scenario
+from precede.checker.vacuity import downgrade_unfinished_scenario
 from precede.models import Packet
 from random_problems import draw_problem, explore_problem, format_script
-from reference_explorer import DOWN, Global, TooManyStates, all_sent, up
+from reference_explorer import DOWN, ReferenceState, TooManyStates, all_sent, live_processes
 from reference_verdicts import Expected, Verdicts
 
 SEARCHES = {
-    "bfs": Search("states"),
-    "dfs": Search("states", "dfs"),
-    "fingerprints": Search("states", keep="fingerprints"),
-    "random": Search("states", "random", walks=6),
-    "histories": Search("histories"),
-    "auto": Search(),
-    "states with symmetry": Search("states", symmetry=True),
-    "auto with symmetry": Search(symmetry=True),
+    "bfs": SearchOptions("states"),
+    "dfs": SearchOptions("states", "dfs"),
+    "fingerprints": SearchOptions("states", keep="fingerprints"),
+    "random": SearchOptions("states", "random", walks=6),
+    "histories": SearchOptions("histories"),
+    "auto": SearchOptions(),
+    "states with symmetry": SearchOptions("states", symmetry=True),
+    "auto with symmetry": SearchOptions(symmetry=True),
 }
 LIVENESS = ("Delivery", "Agreement", "SendProgress")
 MAX_WALK = 25
@@ -66,8 +66,8 @@ def states_are_usual(model: Any, states: Any) -> bool:
     return model.draw("usual", [state and (state.phase, len(state.done)) for state in states]) > 1
 
 
-@patch.object(random_walks, "LONGEST", MAX_WALK)
-@patch.object(walks, "LONGEST", MAX_WALK)
+@patch.object(random_walks, "MAX_WALK_LENGTH", MAX_WALK)
+@patch.object(walks, "MAX_STEPS", MAX_WALK)
 def compare_engines(seed: int, tally: Counter[str]) -> list[str]:
     """Return the disagreements on the problem of a seed, and count in `tally` what was compared and what was not."""
     with tempfile.TemporaryDirectory() as folder:
@@ -94,7 +94,9 @@ class Comparison:
         self.verdicts, self.expect = Verdicts(self.explorer, self.found), cache(self._expect)
         self.loaded = load_model(problem.model)
         random = Random(seed)  # engines keep less detail for fewer properties, so the selection varies
-        chosen = [name for name in NAMES if name != "TotalOrder" and random.random() < 0.7] + ["Integrity"]
+        chosen = [name for name in BUILT_IN_PROPERTIES if name != "TotalOrder" and random.random() < 0.7] + [
+            "Integrity"
+        ]
         chosen += [own for own in (state_is_usual, packet_is_usual, states_are_usual) if random.random() < 0.25]
         self.properties = select_properties(chosen + ["TotalOrder"] * problem.keep_orders, problem.model)
         self.local = tuple(item for item in self.properties if not is_global(item) and item != "SendProgress")
@@ -119,23 +121,23 @@ class Comparison:
                     yield f"{name}: {error!r} ({Path(frame.filename).name}:{frame.lineno})"
 
     def _expect(self, name: str) -> Expected:
-        if name in NAMES:
+        if name in BUILT_IN_PROPERTIES:
             return self.verdicts.expect(name)
         length = self.verdicts.distance(lambda state: not self.satisfies(name, state))
         if name == "packet_is_usual" and (before := self.verdicts.distance(self.sends_unusual)) is not None:
             length = min(before + 1, length or before + 1)
         return Expected("violated" if length is not None else "not violated", length, None)
 
-    def sends_unusual(self, state: Global) -> bool:
+    def sends_unusual(self, state: ReferenceState) -> bool:
         """Return whether an enabled send has an unusual packet; those of a rendezvous are in no state."""
         sends = (action[1:] for action, _ in self.found.edges[state] if action[0] == "send")
         effects = (self.explorer.send(p, state.locals[p - 1], dests)[number] for p, dests, number in sends)
         return not all(packet_is_usual(self.explorer.model, t.packet) for effect in effects for t in effect.transits)
 
-    def satisfies(self, name: str, state: Global) -> bool:
+    def satisfies(self, name: str, state: ReferenceState) -> bool:
         model = self.explorer.model
         if name == "state_is_usual":
-            return all(state_is_usual(model, local.state) for _, local in up(state))
+            return all(state_is_usual(model, local.state) for _, local in live_processes(state))
         if name == "packet_is_usual":
             return all(packet_is_usual(model, t.packet) for t in self.explorer.in_transit(state.network))
         return states_are_usual(model, [None if local.state is DOWN else local.state for local in state.locals])
@@ -148,10 +150,12 @@ class Comparison:
         properties = self.properties if search.engine == "states" else self.local
         if search.symmetry:
             properties = tuple(item for item in self.local if isinstance(item, str))
-        question = Question(self.calls(), self.bounds, properties, self.scenario, search)
-        result = answer(question).result if name in ("bfs", "auto", "histories") else examine(question)
+        question = Problem(self.calls(), self.bounds, properties, self.scenario, search)
+        result = check_problem(question).result if name in ("bfs", "auto", "histories") else model_check(question)
         undecided = LIVENESS if name == "fingerprints" else ()
-        self.check_result(result, tuple(map(name_of, properties)) if name in ("random", "histories") else undecided)
+        self.check_result(
+            result, tuple(map(property_name, properties)) if name in ("random", "histories") else undecided
+        )
         if name == "bfs":
             self.tally.update(f"{item.name} {item.verdict}" for item in result.properties)
             has_lasso = any(item.witness and item.witness.loop is not None for item in result.properties)
@@ -166,9 +170,9 @@ class Comparison:
         result = explore_histories(self.calls(), self.bounds, self.local, weight=FULL)
         if result.stopped is not None:
             return
-        self.check_result(result, tuple(map(name_of, self.local)))
+        self.check_result(result, tuple(map(property_name, self.local)))
         counts, right = (result.local_states, result.packets), self.count_parts()
-        is_exact = not {NOT_EXACT, DUPLICATES_ANYWHERE} & set(result.notes)
+        is_exact = not {INEXACT_NOTE, DUPLICATES_NOTE} & set(result.notes)
         assert counts == right if is_exact else all(map(ge, counts, right)), f"locals, packets: {counts}, not {right}"
 
     def count_parts(self) -> tuple[int, int]:
@@ -178,12 +182,12 @@ class Comparison:
 
     def check_explore(self) -> None:
         out = self.folder / "explored"
-        question = Question(self.calls(), self.bounds, self.local, self.scenario)
+        question = Problem(self.calls(), self.bounds, self.local, self.scenario)
         result = explore_on_spark(question.calls, self.bounds, self.local, out, scenario=self.scenario)
-        self.check_result(require_finished_scenario(question, result, None), ())
+        self.check_result(downgrade_unfinished_scenario(question, result, None), ())
 
     def check_directed(self) -> None:
-        for name, sighting in Seeking(self.loaded, self.bounds, self.properties, self.seed).seek(5).found.items():
+        for name, sighting in GuidedSearch(self.loaded, self.bounds, self.properties, self.seed).run(5).found.items():
             shortest = self.expect(name).length
             assert shortest is not None and len(sighting.schedule) >= shortest, (name, sighting, shortest)
 
@@ -219,7 +223,10 @@ class Comparison:
             return
         self.replayed.add((item.name, witness.schedule))
         options = {"property": item.name, "witness": witness, "scenario": self.scenario}
-        write_trace(record(self.calls(), self.bounds, witness.schedule, **options), self.folder / "trace.json")
+        write_trace(record_trace(self.calls(), self.bounds, witness.schedule, **options), self.folder / "trace.json")
         again = replay(read_trace(self.folder / "trace.json"), self.loaded.model)
-        assert again.same and again.violation == ("there" if item.name in NAMES else "not judged"), (item.name, again)
+        assert again.same and again.violation == ("there" if item.name in BUILT_IN_PROPERTIES else "not judged"), (
+            item.name,
+            again,
+        )
         self.tally["replays"] += 1

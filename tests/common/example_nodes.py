@@ -16,7 +16,7 @@ BUGS = {
 }
 
 
-def copy_of(example: str, *changes: tuple[str, str]) -> None:
+def copy_example(example: str, *changes: tuple[str, str]) -> None:
     """Write an example into the current folder, with each (old, new) of `changes` replaced."""
     text = (EXAMPLES / example).read_text()
     for old, new in changes:
@@ -27,7 +27,7 @@ def copy_of(example: str, *changes: tuple[str, str]) -> None:
 
 def node(*changes: tuple[str, str], example: str = "node.py") -> str:
     """Write a modified Python example and return the command that runs it."""
-    copy_of(example, *changes)
+    copy_example(example, *changes)
     return f"{PYTHON} {example}" + (" --state" if example == "node.py" else "")
 
 

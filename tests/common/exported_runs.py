@@ -9,15 +9,15 @@ from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.result import Schedule
 from precede.checker.run import Run
-from precede.checker.tlc.mapping import Image, image_of
-from precede.checker.tlc.schedule import whole_state
+from precede.checker.tlc.mapping import TlaState, map_state
+from precede.checker.tlc.schedule import get_full_state
 from precede.checker.tlc.values import Function, Value
-from precede.checker.trace import Trace, read_trace, record
+from precede.checker.trace import Trace, read_trace, record_trace
 from schedules import calls_of, random_schedule
 
 REFUTATIONS = sorted((Path(__file__).parents[2] / "proofs" / "refutations").glob("*.json"))
 
-KINDS = {
+SAMPLE_RUNS = {
     "multicasts": ("ks", Bounds(3, 4)),
     "sets and matrices": ("rst", Bounds(4, 4)),
     "signals": ("mattern-fuenfrocken", Bounds(3, 4)),
@@ -32,37 +32,37 @@ KINDS = {
 """For each feature, a model and bounds whose runs show it."""
 
 
-def run_of(kind: str, seed: int = 2, steps: int = 20) -> Trace:
-    model, bounds = KINDS[kind]
+def sample_trace(kind: str, seed: int = 2, steps: int = 20) -> Trace:
+    model, bounds = SAMPLE_RUNS[kind]
     calls = calls_of(model, bounds)
-    return record(calls, bounds, random_schedule(Run(calls, bounds), steps, seed))
+    return record_trace(calls, bounds, random_schedule(Run(calls, bounds), steps, seed))
 
 
-def refuting(name: str) -> Trace:
+def refutation_trace(name: str) -> Trace:
     return read_trace(next(file for file in REFUTATIONS if file.stem == name))
 
 
-def images_of(calls: ModelCalls, bounds: Bounds, schedule: Schedule) -> list[Image]:
+def tla_states(calls: ModelCalls, bounds: Bounds, schedule: Schedule) -> list[TlaState]:
     """Return the states of a run, mapped to the variables of the model's TLA+ specification."""
     run = Run(calls, bounds)
-    images = [image_of(calls.loaded.name, whole_state(run), bounds.channel)]
+    images = [map_state(calls.loaded.name, get_full_state(run), bounds.channel)]
     for event in schedule:
         run.apply(event)
-        images.append(image_of(calls.loaded.name, whole_state(run), bounds.channel))
+        images.append(map_state(calls.loaded.name, get_full_state(run), bounds.channel))
     return images
 
 
-def in_itf(value: Value) -> Any:
+def to_itf(value: Value) -> Any:
     """Encode a TLA+ value as Apalache writes it."""
     if isinstance(value, bool | str):
         return value
     if isinstance(value, int):
         return {"#bigint": str(value)}
     if isinstance(value, tuple):
-        return [in_itf(part) for part in value]
+        return [to_itf(part) for part in value]
     if isinstance(value, frozenset):
-        return {"#set": [in_itf(part) for part in value]}
+        return {"#set": [to_itf(part) for part in value]}
     assert isinstance(value, Function)
     if all(isinstance(argument, str) for argument, _ in value.pairs):
-        return {argument: in_itf(part) for argument, part in value.pairs}
-    return {"#map": [[in_itf(argument), in_itf(part)] for argument, part in value.pairs]}
+        return {argument: to_itf(part) for argument, part in value.pairs}
+    return {"#map": [[to_itf(argument), to_itf(part)] for argument, part in value.pairs]}

@@ -10,5 +10,5 @@ DEPTH = (2194, 0, "The depth of the complete state graph search is 3.")
 VIOLATED = (2110, 1, "Invariant NotStuck is violated.")
 
 
-def said(*messages: tuple[int, int, str]) -> str:
+def format_messages(*messages: tuple[int, int, str]) -> str:
     return "".join(f"@!@!@STARTMSG {n}:{s} @!@!@\n{text}\n@!@!@ENDMSG {n} @!@!@\n" for n, s, text in messages)

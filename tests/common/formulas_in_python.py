@@ -26,29 +26,31 @@ class State:
     constants: dict[str, Any]
 
 
-def translated(formula: z3.ExprRef) -> Callable[[State], Any]:
+def compile_formula(formula: z3.ExprRef) -> Callable[[State], Any]:
     """Return the formula as a Python function of a `State`."""
     number = formula.get_id()
-    if number not in TRANSLATED:
-        source = _source(formula, {}, count())
-        TRANSLATED[number] = formula, eval(f"lambda S: {source}", {})
-    return TRANSLATED[number][1]
+    if number not in COMPILED:
+        source = _to_python(formula, {}, count())
+        COMPILED[number] = formula, eval(f"lambda S: {source}", {})
+    return COMPILED[number][1]
 
 
-TRANSLATED: dict[int, tuple[z3.ExprRef, Callable[[State], Any]]] = {}
+COMPILED: dict[int, tuple[z3.ExprRef, Callable[[State], Any]]] = {}
 """Cache by Z3 id. It also holds the formula, because an id is unique only while its formula lives."""
 
 
-def _source(formula: z3.ExprRef, bound: Mapping[int, str], fresh: Iterator[int]) -> str:
+def _to_python(formula: z3.ExprRef, bound: Mapping[int, str], fresh: Iterator[int]) -> str:
     if z3.is_quantifier(formula):
         names = [f"v{next(fresh)}" for _ in range(formula.num_vars())]
         constants = [z3.Const(name, formula.var_sort(place)) for place, name in enumerate(names)]
         body = z3.substitute_vars(formula.body(), *reversed(constants))
-        inner = _source(body, {**bound, **{c.get_id(): name for c, name in zip(constants, names, strict=True)}}, fresh)
+        inner = _to_python(
+            body, {**bound, **{c.get_id(): name for c, name in zip(constants, names, strict=True)}}, fresh
+        )
         sorts = [constant.sort().name() for constant in constants]
         loops = " ".join(f"for {name} in S.elements[{sort!r}]" for name, sort in zip(names, sorts, strict=True))
         return f"{'all' if formula.is_forall() else 'any'}({inner} {loops})"
-    parts = [_source(part, bound, fresh) for part in formula.children()]
+    parts = [_to_python(part, bound, fresh) for part in formula.children()]
     kind = formula.decl().kind()
     if kind in INFIX:
         return f"({INFIX[kind].join(parts)})"
@@ -75,17 +77,17 @@ def functions_of(state: Any, prefix: str = "") -> dict[str, z3.FuncDeclRef]:
     return found
 
 
-def part(state: Any, name: str) -> Any:
+def get_field(state: Any, name: str) -> Any:
     """Return the field with a dotted name, as `functions_of` gives it."""
     return reduce(getattr, name.split("."), state)
 
 
-def places(function: z3.FuncDeclRef) -> list[z3.ExprRef]:
+def argument_constants(function: z3.FuncDeclRef) -> list[z3.ExprRef]:
     """Constants for the arguments of a function."""
     return [z3.Const(f"x{k}", function.domain(k)) for k in range(function.arity())]
 
 
-def evaluable(guard: z3.BoolRef, unknown: Iterable[str]) -> z3.BoolRef:
+def drop_conjuncts(guard: z3.BoolRef, unknown: Iterable[str]) -> z3.BoolRef:
     """Return the guard without the conjuncts that mention a name in `unknown`."""
     return z3.And(*(part for part in conjuncts(guard) if not names_in(part) & set(unknown)))
 

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from spark_clusters import PLACE, said_in
+from spark_clusters import LOOPBACK, wait_for_log
 
 JARS = os.environ.get("PRECEDE_HDFS_JARS")
 ADDRESSES = ("namenode.http-address", "datanode.address", "datanode.ipc.address", "datanode.http.address")
@@ -21,8 +21,8 @@ ADDRESSES = ("namenode.http-address", "datanode.address", "datanode.ipc.address"
 @contextmanager
 def hdfs(scratch: Path) -> Iterator[str]:
     """Start a new, empty file system and yield its URI."""
-    settings = {f"dfs.{name}": f"{PLACE}:0" for name in ADDRESSES}
-    settings |= {"hadoop.tmp.dir": str(scratch), "dfs.replication": "1", "dfs.datanode.hostname": PLACE}
+    settings = {f"dfs.{name}": f"{LOOPBACK}:0" for name in ADDRESSES}
+    settings |= {"hadoop.tmp.dir": str(scratch), "dfs.replication": "1", "dfs.datanode.hostname": LOOPBACK}
     settings["dfs.webhdfs.enabled"] = "false"
     for pages in ("hdfs", "datanode", "static"):  # the servers insist on folders for their web pages
         (scratch / "webapps" / pages).mkdir(parents=True)
@@ -42,9 +42,9 @@ def hdfs(scratch: Path) -> Iterator[str]:
             running.callback(process.kill)
             return log
 
-        any_port = f"hdfs://{PLACE}:0"
+        any_port = f"hdfs://{LOOPBACK}:0"
         subprocess.run([*command("NameNode", any_port), "-format"], check=True, capture_output=True)
-        port = said_in(start("NameNode", any_port), r"NameNode RPC up at: \S*:(\d+)")
-        uri = f"hdfs://{PLACE}:{port}"
-        said_in(start("DataNode", uri), "(Successfully sent block report)")
+        port = wait_for_log(start("NameNode", any_port), r"NameNode RPC up at: \S*:(\d+)")
+        uri = f"hdfs://{LOOPBACK}:{port}"
+        wait_for_log(start("DataNode", uri), "(Successfully sent block report)")
         yield uri

@@ -9,10 +9,10 @@ from typing import Any, NamedTuple
 
 from precede.checker.claims.registry import CLAIMS
 from precede.models import Message, Model, Packet
-from reference_explorer import Found, Global
+from reference_explorer import ReferenceState, StateGraph
 
 
-class Judged(NamedTuple):
+class ClaimResult(NamedTuple):
     """The number of distinct objects checked, and the length of a shortest run that falsifies the claim."""
 
     asked: int
@@ -25,33 +25,33 @@ def claims_in(*modules: ModuleType) -> tuple[str, ...]:
     return tuple(id for id, claim in CLAIMS.items() if claim.judge.__module__ in names)
 
 
-def judged(model: Model, found: Found, *ids: str) -> dict[str, Judged]:
+def evaluate_claims(model: Model, found: StateGraph, *ids: str) -> dict[str, ClaimResult]:
     """Evaluate the claims `ids` on an exploration of `model`."""
-    return {id: _judge(id, model, found) for id in ids}
+    return {id: _evaluate_claim(id, model, found) for id in ids}
 
 
-def false_claims(model: Model, found: Found, *ids: str) -> dict[str, int]:
+def false_claims(model: Model, found: StateGraph, *ids: str) -> dict[str, int]:
     """Return the length of a shortest counterexample for each of the claims that is false."""
-    results = judged(model, found, *ids)
+    results = evaluate_claims(model, found, *ids)
     return {id: result.false_after for id, result in results.items() if result.false_after is not None}
 
 
-def _judge(id: str, model: Model, found: Found) -> Judged:
+def _evaluate_claim(id: str, model: Model, found: StateGraph) -> ClaimResult:
     function = CLAIMS[id].judge
     needs = set(inspect.signature(function).parameters)
     answers: dict[Any, bool] = {}
     for depth, level in enumerate(levels(found)):
-        for later, values in objects(needs, level, found):
+        for later, values in claim_arguments(needs, level, found):
             values = {name: value for name, value in values.items() if name in needs}
             key = tuple(values.items())
             if key not in answers:
                 answers[key] = function(**values, **({"model": model} if "model" in needs else {}))
                 if not answers[key]:
-                    return Judged(len(answers), depth + later)
-    return Judged(len(answers), None)
+                    return ClaimResult(len(answers), depth + later)
+    return ClaimResult(len(answers), None)
 
 
-def levels(found: Found) -> Iterator[list[Global]]:
+def levels(found: StateGraph) -> Iterator[list[ReferenceState]]:
     """Yield the states level by level, in breadth-first order from the initial state."""
     first = next(iter(found.edges))
     level, seen = [first], {first}
@@ -62,7 +62,9 @@ def levels(found: Found) -> Iterator[list[Global]]:
         level = list(after)
 
 
-def objects(needs: set[str], level: list[Global], found: Found) -> Iterator[tuple[int, dict[str, Any]]]:
+def claim_arguments(
+    needs: set[str], level: list[ReferenceState], found: StateGraph
+) -> Iterator[tuple[int, dict[str, Any]]]:
     """Yield the arguments for a claim with parameters `needs`: with 0 for a state or packet, 1 for a step."""
     for state in level:
         if needs & {"before", "event", "after"}:
@@ -76,13 +78,13 @@ def objects(needs: set[str], level: list[Global], found: Found) -> Iterator[tupl
                 yield 0, {"process": process, "state": local.state, "past": local.past}
 
 
-def _transits(state: Global) -> Iterator[Any]:
+def _transits(state: ReferenceState) -> Iterator[Any]:
     """Yield the packets in transit, from unordered and from FIFO channels."""
     for item, content in state.network:
         yield from content if isinstance(content, tuple) else [item]
 
 
-def _steps(state: Global, action: Any, after: Global) -> Iterator[dict[str, Any]]:
+def _steps(state: ReferenceState, action: Any, after: ReferenceState) -> Iterator[dict[str, Any]]:
     """Yield the claim arguments for `action` if it is a send or a receive."""
     if action[0] == "send":
         process = action[1]

@@ -16,9 +16,9 @@ import pytest
 from precede.checker.cli import run
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
-NAMED = re.compile(r"# (\S+\.(?:py|txt))\n")
+FILE_HEADER = re.compile(r"# (\S+\.(?:py|txt))\n")
 VOLATILE = re.compile(r"\d[\d,]*(\.\d+)? (?:s|x|MiB|GiB)\b| +")
-WRITING = ("--trace", "--out", "-o")
+OUTPUT_OPTIONS = ("--trace", "--out", "-o")
 """Options whose value is a file or folder that a command writes."""
 
 
@@ -32,12 +32,12 @@ class Command:
     long: bool
 
     @property
-    def written(self) -> set[str]:
+    def outputs(self) -> set[str]:
         """The files and folders that it writes."""
-        return {value for option, value in pairwise(self.words) if option in WRITING}
+        return {value for option, value in pairwise(self.words) if option in OUTPUT_OPTIONS}
 
 
-def commands(block: str) -> Iterator[Command]:
+def parse_commands(block: str) -> Iterator[Command]:
     """Yield the commands of a console block. Each begins with `$`; a comment may say `long` or an exit code."""
     for part in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
         command, *lines = part.rstrip("\n").split("\n")
@@ -54,20 +54,20 @@ def commands(block: str) -> Iterator[Command]:
         )
 
 
-def files(text: str) -> dict[str, str]:
+def extract_files(text: str) -> dict[str, str]:
     """The files that a manual shows: blocks whose first line is a comment with a name."""
     blocks = (content for kind, content in BLOCK.findall(text) if kind in ("python", "text"))
-    return {named[1]: content[named.end() :] for content in blocks if (named := NAMED.match(content))}
+    return {named[1]: content[named.end() :] for content in blocks if (named := FILE_HEADER.match(content))}
 
 
-def agrees(printed: str, expected: tuple[str, ...] | list[str]) -> bool:
+def output_matches(printed: str, expected: tuple[str, ...] | list[str]) -> bool:
     """Whether the printed lines are the expected ones: `...` is any lines; times, memory and columns vary."""
     parts = [re.escape(VOLATILE.sub("#", line)) + "\n" for line in expected]
     pattern = "".join("(?:.*\n)*" if line == "..." else part for line, part in zip(expected, parts, strict=True))
     return re.fullmatch(pattern, VOLATILE.sub("#", printed)) is not None
 
 
-def carry_out(command: Command, capsys: pytest.CaptureFixture[str]) -> None:
+def run_and_compare(command: Command, capsys: pytest.CaptureFixture[str]) -> None:
     """Run a command in the current folder. It must exit as the manual says, and print what the manual shows."""
     program, *arguments = command.words
     if program == "precede":
@@ -78,13 +78,15 @@ def carry_out(command: Command, capsys: pytest.CaptureFixture[str]) -> None:
         code, printed = ended.returncode, ended.stdout
     printed = "".join(line.rstrip() + "\n" for line in printed.splitlines())
     assert code == command.code, f"{shlex.join(command.words)} exited with {code} and printed:\n{printed}"
-    assert not command.lines or agrees(printed, command.lines), f"{shlex.join(command.words)} printed:\n{printed}"
+    assert not command.lines or output_matches(printed, command.lines), (
+        f"{shlex.join(command.words)} printed:\n{printed}"
+    )
 
 
-def provide(command: Command, before: list[Command], capsys: pytest.CaptureFixture[str]) -> None:
+def create_inputs(command: Command, before: list[Command], capsys: pytest.CaptureFixture[str]) -> None:
     """Create the missing input files of `command` by running the earlier commands that write them."""
     for word in " ".join(command.words).split():  # the command of --program has several words
-        writers = [other for other in before if word in other.written]
-        if writers and word not in command.written and not Path(word).exists():
-            provide(writers[-1], before[: before.index(writers[-1])], capsys)
-            carry_out(writers[-1], capsys)
+        writers = [other for other in before if word in other.outputs]
+        if writers and word not in command.outputs and not Path(word).exists():
+            create_inputs(writers[-1], before[: before.index(writers[-1])], capsys)
+            run_and_compare(writers[-1], capsys)

@@ -11,7 +11,7 @@ from functools import cache
 from precede.checker.symbolic.induction.search import ATTEMPTS
 from precede.checker.symbolic.lifting import terms
 from precede.checker.symbolic.lifting.small_scope import SmallScope
-from precede.checker.symbolic.lifting.solver import decide
+from precede.checker.symbolic.lifting.solver import check_implication
 from precede.proofs.answering import Undecided
 
 PROVED, KILLED, UNDECIDED = "proved", "killed", "undecided"
@@ -23,7 +23,9 @@ def verdict_on(theory, properties, original, attempts=ATTEMPTS):
     for condition, used in original.uses.items():
         uses[condition.step, condition.text][used] = None
     goals = [goal for name in properties for goal in theory.goals[name]]
-    for condition in dict.fromkeys([*goals, *(one for fact in original.invariant for one in theory.keeping(fact))]):
+    for condition in dict.fromkeys(
+        [*goals, *(one for fact in original.invariant for one in theory.preservation_conditions(fact))]
+    ):
         whole = negation(theory, condition, original.invariant)
         formulas = [*(negation(theory, condition, used) for used in uses[condition.step, condition.text]), whole]
         for seed, work in enumerate(attempts):
@@ -40,14 +42,14 @@ def verdict_on(theory, properties, original, attempts=ATTEMPTS):
 
 def negation(theory, condition, facts):
     """Return the negated condition with canonical names, so that unchanged conditions hit the caches."""
-    given, goal, known = theory.question(condition, [fact for fact in facts if fact.holder in condition.holders])
+    given, goal, known = theory.build_query(condition, [fact for fact in facts if fact.holder in condition.holders])
     whole = terms.and_(*given, *known, terms.not_(goal))
     return terms.substitute(whole, {x: terms.variable(f"free{i}", x.sort) for i, x in enumerate(whole.free)})
 
 
 @cache
 def is_unsatisfiable(formula, seed, work):
-    return decide([formula], terms.FALSE, work=work, seed=seed).follows
+    return check_implication([formula], terms.FALSE, resource_limit=work, seed=seed).follows
 
 
 @cache
@@ -57,5 +59,5 @@ def has_small_model(formula):
     Z3 seldom finds a model of quantifiers over all integers. The bound on numbers makes this weaker evidence.
     """
     with suppress(Undecided):
-        return SmallScope(3, range(4), {}, None).conflict([formula]) is None
+        return SmallScope(3, range(4), {}, None).find_unsat_core([formula]) is None
     return False

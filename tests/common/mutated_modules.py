@@ -20,18 +20,18 @@ from types import ModuleType
 import precede.proofs
 
 PACKAGE = "precede.proofs"
-ROOM = Path(precede.proofs.__file__).parent
-NO_TRANSITION = ("some_state", "initial", "facts", "invariant", "lemmas", "some_registers")
+PROOFS_FOLDER = Path(precede.proofs.__file__).parent
+NON_TRANSITION_FUNCTIONS = ("some_state", "initial", "facts", "invariant", "lemmas", "some_registers")
 """Functions that define states or invariants rather than transitions. They are not mutated."""
-NO_VARIABLE = frozenset(
+FIXED_ARGUMENTS = frozenset(
     {"s", "steps", "variant", "pasts", "recorded", "order", "groups", "sends", "reset", "count", "in_PREV"}
 )
 """Arguments that are neither processes nor messages nor relations."""
-TURNED = {
+OPERATOR_MUTATIONS = {
     ast.Eq: (ast.NotEq,), ast.NotEq: (ast.Eq,), ast.GtE: (ast.Gt, ast.LtE), ast.Gt: (ast.GtE, ast.Lt),
     ast.LtE: (ast.Lt, ast.GtE), ast.Lt: (ast.LtE, ast.Gt), ast.Add: (ast.Sub,), ast.Sub: (ast.Add,),
 }  # fmt: skip
-SWAPPED = {"And": "Or", "Or": "And", "ForAll": "Exists", "Exists": "ForAll"}
+DUAL_CONNECTIVES = {"And": "Or", "Or": "And", "ForAll": "Exists", "Exists": "ForAll"}
 SYMMETRIC = ("And", "Or", "larger", "Distinct")
 
 
@@ -52,7 +52,7 @@ class Mutant:
 
 def mutants(module: str, functions: tuple[str, ...] | None = None) -> Iterator[Mutant]:
     """All mutants of a module, or of these functions of it."""
-    tree = ast.parse((ROOM / f"{module}.py").read_text())
+    tree = ast.parse((PROOFS_FOLDER / f"{module}.py").read_text())
     fields = {
         item.target.id
         for one in tree.body if isinstance(one, ast.ClassDef)
@@ -61,23 +61,23 @@ def mutants(module: str, functions: tuple[str, ...] | None = None) -> Iterator[M
     for one in tree.body:
         parts = one.body if isinstance(one, ast.ClassDef) else [one]
         for part in parts:
-            if isinstance(part, ast.FunctionDef) and _wanted(part.name, functions):
-                yield from _of_function(module, tree, part, fields)
+            if isinstance(part, ast.FunctionDef) and _is_selected(part.name, functions):
+                yield from _function_mutants(module, tree, part, fields)
 
 
-def _wanted(name: str, functions: tuple[str, ...] | None) -> bool:
-    return name in functions if functions is not None else name not in NO_TRANSITION
+def _is_selected(name: str, functions: tuple[str, ...] | None) -> bool:
+    return name in functions if functions is not None else name not in NON_TRANSITION_FUNCTIONS
 
 
-def _of_function(module: str, tree: ast.Module, function: ast.FunctionDef, fields: set[str]) -> Iterator[Mutant]:
+def _function_mutants(module: str, tree: ast.Module, function: ast.FunctionDef, fields: set[str]) -> Iterator[Mutant]:
     seen = set()
     for node, names in _expressions(function):
-        for new in _changes(node, names, fields):
+        for new in _mutate_expression(node, names, fields):
             old = ast.unparse(node)
             if ast.unparse(new) == old or (id(node), ast.unparse(new)) in seen:
                 continue
             seen.add((id(node), ast.unparse(new)))
-            changed = _replaced(tree, node, new)
+            changed = _replace_node(tree, node, new)
             yield Mutant(module, function.name, (node.lineno, node.col_offset), old, ast.unparse(new), changed)
 
 
@@ -109,33 +109,33 @@ def _expressions(function: ast.FunctionDef) -> Iterator[tuple[ast.expr, frozense
     return visit(function, frozenset())
 
 
-def _changes(node: ast.expr, names: frozenset[str], fields: set[str]) -> Iterator[ast.expr]:
+def _mutate_expression(node: ast.expr, names: frozenset[str], fields: set[str]) -> Iterator[ast.expr]:
     """Yield every variant of the node with one mutation."""
     if isinstance(node, ast.Call):
-        yield from _of_call(node)
-    elif isinstance(node, ast.Compare) and len(node.ops) == 1 and type(node.ops[0]) in TURNED:
+        yield from _mutate_call(node)
+    elif isinstance(node, ast.Compare) and len(node.ops) == 1 and type(node.ops[0]) in OPERATOR_MUTATIONS:
         if not isinstance(node.comparators[0], ast.Constant) or not isinstance(node.comparators[0].value, str):
-            for turned in TURNED[type(node.ops[0])]:
+            for turned in OPERATOR_MUTATIONS[type(node.ops[0])]:
                 yield ast.Compare(node.left, [turned()], node.comparators)
-    elif isinstance(node, ast.BinOp) and type(node.op) in TURNED:
-        yield from (ast.BinOp(node.left, turned(), node.right) for turned in TURNED[type(node.op)])
+    elif isinstance(node, ast.BinOp) and type(node.op) in OPERATOR_MUTATIONS:
+        yield from (ast.BinOp(node.left, turned(), node.right) for turned in OPERATOR_MUTATIONS[type(node.op)])
         yield node.left
     elif isinstance(node, ast.Constant) and type(node.value) is int:
         yield ast.Constant(node.value + 1)
     elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load) and node.id in names:
-        if node.id not in NO_VARIABLE:
-            yield from (ast.Name(other, ast.Load()) for other in sorted(names - NO_VARIABLE - {node.id}))
+        if node.id not in FIXED_ARGUMENTS:
+            yield from (ast.Name(other, ast.Load()) for other in sorted(names - FIXED_ARGUMENTS - {node.id}))
     elif isinstance(node, ast.Attribute) and node.attr in fields:
         yield from (ast.Attribute(node.value, other, ast.Load()) for other in sorted(fields - {node.attr}))
 
 
-def _of_call(node: ast.Call) -> Iterator[ast.expr]:
+def _mutate_call(node: ast.Call) -> Iterator[ast.expr]:
     name = node.func.id if isinstance(node.func, ast.Name) else ""
     args = node.args
     if any(isinstance(arg, ast.Starred) for arg in args):
         return
-    if name in SWAPPED:
-        yield ast.Call(ast.Name(SWAPPED[name], ast.Load()), args, [])
+    if name in DUAL_CONNECTIVES:
+        yield ast.Call(ast.Name(DUAL_CONNECTIVES[name], ast.Load()), args, [])
     if name in ("And", "Or"):
         for place, arg in enumerate(args):
             yield ast.Call(node.func, [*args[:place], *args[place + 1 :]], [])
@@ -160,7 +160,7 @@ def _not(node: ast.expr) -> ast.expr:
     return ast.Call(ast.Name("Not", ast.Load()), [node], [])
 
 
-def _replaced(tree: ast.Module, node: ast.expr, new: ast.expr) -> ast.Module:
+def _replace_node(tree: ast.Module, node: ast.expr, new: ast.expr) -> ast.Module:
     """A copy of the tree with `new` in the place of `node`."""
 
     class Replace(ast.NodeTransformer):
@@ -172,22 +172,22 @@ def _replaced(tree: ast.Module, node: ast.expr, new: ast.expr) -> ast.Module:
     return ast.fix_missing_locations(deepcopy(changed))
 
 
-def edited(module: str, old: str, new: str) -> Mutant:
+def mutant_from_edit(module: str, old: str, new: str) -> Mutant:
     """Return the mutant in which `new` replaces `old`, which must occur exactly once."""
-    source = (ROOM / f"{module}.py").read_text()
+    source = (PROOFS_FOLDER / f"{module}.py").read_text()
     assert source.count(old) == 1, f"{module}: {source.count(old)} times {old!r}"
     return Mutant(module, "", (0, 0), old, new, ast.parse(source.replace(old, new)))
 
 
 @contextmanager
-def loaded(mutant: Mutant) -> Iterator[None]:
+def install_mutant(mutant: Mutant) -> Iterator[None]:
     """Temporarily replace the module by its mutant; its dependants are imported afresh."""
     kept = {name: module for name, module in sys.modules.items() if name.startswith(f"{PACKAGE}.")}
     for name in dependants(mutant.module):
         sys.modules.pop(f"{PACKAGE}.{name}", None)
     full = f"{PACKAGE}.{mutant.module}"
     module = ModuleType(full)
-    module.__package__, module.__file__ = PACKAGE, str(ROOM / f"{mutant.module}.py")
+    module.__package__, module.__file__ = PACKAGE, str(PROOFS_FOLDER / f"{mutant.module}.py")
     sys.modules[full] = module
     setattr(precede.proofs, mutant.module, module)
     try:
@@ -222,5 +222,5 @@ def imports() -> dict[str, set[str]]:
             for source, names in statement.findall(path.read_text())
             for name in ([source] if source else re.findall(r"\w+", names))
         }
-        for path in ROOM.glob("*.py")
+        for path in PROOFS_FOLDER.glob("*.py")
     }

@@ -31,7 +31,7 @@ _sessions: list[SparkSession] = []
 
 def session(top: Path, temporary: Path) -> SparkSession:
     """Return the session, starting it on first use. `top` is the folder of its default file system."""
-    from precede.checker.pipeline.explore.jobs import SETTINGS
+    from precede.checker.pipeline.explore.jobs import SPARK_SETTINGS
     from precede.checker.pipeline.session import spark_session
 
     if not _sessions:
@@ -41,7 +41,7 @@ def session(top: Path, temporary: Path) -> SparkSession:
             "spark.hadoop.fs.defaultFS": "viewfs://elsewhere/",
             f"spark.hadoop.fs.viewfs.mounttable.elsewhere.link./{root}": f"file://{top}/{root}",
         }
-        _sessions.append(_running.enter_context(spark_session("tests", "local[2]", 2**30, SETTINGS | settings)))
+        _sessions.append(_running.enter_context(spark_session("tests", "local[2]", 2**30, SPARK_SETTINGS | settings)))
     return _sessions[0]
 
 

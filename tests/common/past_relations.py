@@ -90,7 +90,7 @@ def pasts(history: History) -> dict[str, Value]:
 
 
 def numbers(history: History) -> dict[str, Value]:
-    """Return the relations for message numbers and for the ghosts `Senders`."""
+    """Return the relations for message numbers and for the ghosts `SenderCounts`."""
     sent = set(history.sent)
     return {
         "number": lambda m: m[1],
@@ -100,7 +100,7 @@ def numbers(history: History) -> dict[str, Value]:
 
 
 def indices(history: History) -> dict[str, Value]:
-    """Return the relations for the indices of messages in channels and for the ghosts `Channels`."""
+    """Return the relations for the indices of messages in channels and for the ghosts `ChannelCounts`."""
     sent, sends = history.sent, history.sends
 
     def channel(messages: Iterable[Id], a: int, d: int) -> list[Id]:
@@ -129,15 +129,15 @@ def is_latest(after: Relations, found: Id, p: int, m: Id, d: int) -> bool:
     return right and (m == found or after["hb"](m, found))
 
 
-def is_the(of: str) -> Callable[..., bool]:
+def equals_if_defined(of: str) -> Callable[..., bool]:
     """Return a test that a value equals that of the function `of`, wherever the function is defined."""
     return lambda after, found, *args: after[of](*args) in (found, NONE)
 
 
-CHOSEN: dict[str, Callable[..., bool]] = {
-    "newest": is_the("newest"),
+CHOICE_VALIDATORS: dict[str, Callable[..., bool]] = {
+    "newest": equals_if_defined("newest"),
     "latest": is_latest,
-    **{name: is_the(name) for name in ("nth_of", "nth", "nth_in")},
+    **{name: equals_if_defined(name) for name in ("nth_of", "nth", "nth_in")},
 }
 """Validity tests for choice functions after a step. All other ghosts must equal their concrete value."""
 

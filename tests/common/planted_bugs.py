@@ -9,7 +9,7 @@ from precede.models import Message, Packet
 from precede.models.oracle import History, Oracle, OracleState
 from precede.models.rst import RST
 
-Before = dict[Any, frozenset[Any]]
+Predecessors = dict[Any, frozenset[Any]]
 """Maps the id of each message in a causal past to the messages that precede it."""
 
 
@@ -26,7 +26,7 @@ class Capped(RST):
 class Careless(Oracle):
     """Base class: waits only for the messages that `looked_at` selects."""
 
-    def looked_at(self, to_me: list[Any], sender: int, sent: Before) -> list[Any]:
+    def looked_at(self, to_me: list[Any], sender: int, sent: Predecessors) -> list[Any]:
         """Return the messages to wait for, among those addressed here that precede the one of `sender`."""
         return to_me
 
@@ -43,18 +43,18 @@ class Careless(Oracle):
 class Hasty(Careless):
     """Waits only for the three messages with the smallest ids."""
 
-    def looked_at(self, to_me: list[Any], sender: int, sent: Before) -> list[Any]:
+    def looked_at(self, to_me: list[Any], sender: int, sent: Predecessors) -> list[Any]:
         return to_me[:3]
 
 
 class Tired(Careless):
     """Does not wait for a message if news of it may have passed through three or more other processes."""
 
-    def looked_at(self, to_me: list[Any], sender: int, sent: Before) -> list[Any]:
-        return [id for id in to_me if hops(id, frozenset({id[0]}), sender, sent) < 4]
+    def looked_at(self, to_me: list[Any], sender: int, sent: Predecessors) -> list[Any]:
+        return [id for id in to_me if count_hops(id, frozenset({id[0]}), sender, sent) < 4]
 
 
-def hops(id: Any, senders: frozenset[int], last: int, sent: Before) -> int:
+def count_hops(id: Any, senders: frozenset[int], last: int, sent: Predecessors) -> int:
     """Return the largest number of distinct senders on a causal chain from `id` to a message of `last`."""
     later = [other for other, before in sent.items() if id in before and other[0] not in senders]
-    return max((hops(other, senders | {other[0]}, last, sent) for other in later), default=len(senders | {last}))
+    return max((count_hops(other, senders | {other[0]}, last, sent) for other in later), default=len(senders | {last}))

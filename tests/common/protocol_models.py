@@ -21,7 +21,7 @@ class Acknowledged(Model):
 
     def send(self, state: Any, message: Message) -> Any:
         me, out, received, waits = state
-        return transmitted(me, (*out, *((message, d) for d in sorted(message.dests))), received, waits)
+        return transmit_head(me, (*out, *((message, d) for d in sorted(message.dests))), received, waits)
 
     def receive(self, state: Any, packet: Packet) -> Any:
         me, out, received, waits = state
@@ -29,7 +29,7 @@ class Acknowledged(Model):
 
     def signal(self, state: Any, signal: Signal) -> Any:
         me, out, received, _ = state
-        return transmitted(me, out, received, False)
+        return transmit_head(me, out, received, False)
 
     def internal(self, state: Any) -> Any:
         me, out, received, waits = state
@@ -38,7 +38,7 @@ class Acknowledged(Model):
             yield Step((me, out, rest, waits), (), (message,), name="deliver")
 
 
-def transmitted(me: int, out: Any, received: Any, waits: bool) -> Step:
+def transmit_head(me: int, out: Any, received: Any, waits: bool) -> Step:
     """Return the step that transmits the head of OUT, unless an acknowledgement is outstanding."""
     if waits or not out:
         return Step((me, out, received, waits))

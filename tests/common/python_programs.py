@@ -111,17 +111,17 @@ def _expand(draw, template, depth):
     return re.sub(r"<(\w+)>", expression, template)
 
 
-def _block(draw, depth, in_loop):
+def _draw_block(draw, depth, in_loop):
     lines = []
     for _ in range(draw(st.sampled_from([1, 1, 2]))):
         if depth and draw(st.sampled_from(range(4))) < depth:
             head = _expand(draw, _choose(draw, BLOCKS), 1)
-            body = _block(draw, depth - 1, in_loop or head.startswith("for"))
+            body = _draw_block(draw, depth - 1, in_loop or head.startswith("for"))
             if head.startswith("match"):
                 body = f"case {_expand(draw, _choose(draw, PATTERNS), 0)}:\n{textwrap.indent(body, ' ')}"
             lines += [head, textwrap.indent(body, " ")]
             if not head.startswith("match") and draw(st.sampled_from(range(5))) == 4:
-                lines += ["else:", textwrap.indent(_block(draw, 0, in_loop), " ")]
+                lines += ["else:", textwrap.indent(_draw_block(draw, 0, in_loop), " ")]
         else:
             lines.append(_expand(draw, _choose(draw, STATEMENTS + " ¦ break ¦ continue" * 3 * in_loop), 1))
     return "\n".join(lines)
@@ -136,7 +136,11 @@ def function_source(body):
 def functions(draw):
     """Draw the body of a function: one nested expression, or statements that return the variables they use."""
     is_expression = draw(st.booleans())
-    body = _expand(draw, "return <any>", draw(st.sampled_from([2, 2, 3]))) if is_expression else _block(draw, 3, False)
+    body = (
+        _expand(draw, "return <any>", draw(st.sampled_from([2, 2, 3])))
+        if is_expression
+        else _draw_block(draw, 3, False)
+    )
     words = set(re.findall(r"\w+", body))
     used = [name for name in LOCALS if name in words or (name == "x" and "g" in words)]
     result = [] if is_expression else [f"return [{', '.join(name for name in used if name != 'g')}]"]

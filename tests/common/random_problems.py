@@ -6,10 +6,10 @@ from dataclasses import replace
 from random import Random
 from typing import NamedTuple
 
-from precede.checker.bounds import CHANNELS, DESTS, SELF, Bounds
+from precede.checker.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds
 from precede.models import Message
 from random_models import Direct, Protocol, Semantic, Synchronised
-from reference_explorer import Found, ReferenceExplorer, Script, TooManyStates
+from reference_explorer import ReferenceExplorer, Script, StateGraph, TooManyStates
 
 MAX_STATES = 1000
 SIZES = ((2, 2), (2, 3), (2, 3), (2, 4), (3, 2), (3, 2), (3, 3), (4, 2))
@@ -49,7 +49,7 @@ def draw_problem(seed: int) -> Problem:
         None if scripted else random.choice((None, None, None, 1, 2)),
         dests,
         random.choice(("unordered", *CHANNELS)),
-        random.choice(("forbidden", *SELF)),
+        random.choice(("forbidden", *SELF_ADDRESSING_MODES)),
         tuple(sorted(groups, key=sorted)) if dests == "groups" else (),
         **faults,
     )
@@ -72,7 +72,7 @@ def draw_script(random: Random, bounds: Bounds) -> Script:
     return Script(messages, arrivals)
 
 
-def explore_problem(problem: Problem, max_states: int = MAX_STATES) -> tuple[ReferenceExplorer, Found]:
+def explore_problem(problem: Problem, max_states: int = MAX_STATES) -> tuple[ReferenceExplorer, StateGraph]:
     """Explore a problem with as many of its sends as fit into `max_states`. Raises TooManyStates if none does."""
     model, bounds, script, keep_orders = problem
     while True:

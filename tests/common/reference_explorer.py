@@ -28,7 +28,7 @@ class Original(Message):
     """The object that `send` receives when processes can restart. `tag` counts the sends before the restart."""
 
 
-def typed(value: Any) -> Any:
+def typed_key(value: Any) -> Any:
     """Return a key that is equal only for values of the same types and structure."""
     kind = type(value)
     if kind is int or kind is str or value is None:
@@ -36,15 +36,15 @@ def typed(value: Any) -> Any:
     if isinstance(value, Message):
         return Message, getattr(value, "tag", None), *value
     if isinstance(value, tuple):
-        return kind, *map(typed, value)
+        return kind, *map(typed_key, value)
     if isinstance(value, frozenset):
-        return kind, frozenset(map(typed, value))
-    return kind, typed(tuple(sorted(vars(value).items()))) if hasattr(value, "__dict__") else repr(value)
+        return kind, frozenset(map(typed_key, value))
+    return kind, typed_key(tuple(sorted(vars(value).items()))) if hasattr(value, "__dict__") else repr(value)
 
 
 def exact_first_field(kind: Any) -> Any:
-    """Make a named tuple compare its first field, a value of the model, by `typed`."""
-    kind.__eq__ = lambda a, b: tuple.__eq__(a, b) is True and (a[0] is b[0] or typed(a[0]) == typed(b[0]))
+    """Make a named tuple compare its first field, a value of the model, by `typed_key`."""
+    kind.__eq__ = lambda a, b: tuple.__eq__(a, b) is True and (a[0] is b[0] or typed_key(a[0]) == typed_key(b[0]))
     kind.__ne__ = object.__ne__
     return kind
 
@@ -75,7 +75,7 @@ Network = frozenset[tuple[Any, Any]]
 """Pairs (transit, count) for unordered channels, and otherwise (channel, its transits from the oldest on)."""
 
 
-class Global(NamedTuple):
+class ReferenceState(NamedTuple):
     """A global state. `orders` has each process's deliveries, if a property reads their order."""
 
     locals: tuple[Local, ...]
@@ -101,20 +101,20 @@ class Script(NamedTuple):
     arrivals: Mapping[int, tuple[MessageId, ...]]
 
 
-Transition = tuple[tuple[Any, ...], Global, frozenset[str]]
+Transition = tuple[tuple[Any, ...], ReferenceState, frozenset[str]]
 """An action, the state that it leads to, and the properties that it violates."""
 
 
 @dataclass
-class Found:
+class StateGraph:
     """Every reachable state, the transitions, the depth, and per violated property the steps of a shortest run."""
 
-    states: set[Global] = field(default_factory=set)
+    states: set[ReferenceState] = field(default_factory=set)
     transitions: int = 0
     depth: int = 0
     violated: dict[str, int] = field(default_factory=dict)
-    edges: dict[Global, list[tuple[Any, Global]]] = field(default_factory=dict)
-    levels: list[set[Global]] = field(default_factory=list)
+    edges: dict[ReferenceState, list[tuple[Any, ReferenceState]]] = field(default_factory=dict)
+    levels: list[set[ReferenceState]] = field(default_factory=list)
 
 
 class ReferenceExplorer:
@@ -128,16 +128,16 @@ class ReferenceExplorer:
         self.values: dict[Any, Any] = {}
         processes = range(1, bounds.processes + 1)
         locals_ = tuple(Local(self.model.start(p, bounds.processes), Past()) for p in processes)
-        self.initial = Global(locals_, orders=((),) * bounds.processes if keep_orders else ())
+        self.initial = ReferenceState(locals_, orders=((),) * bounds.processes if keep_orders else ())
 
-    def explore(self, most_states: int | None = None) -> Found:
+    def explore(self, max_states: int | None = None) -> StateGraph:
         """Search breadth first. Raises TooManyStates."""
-        level, found = {self.initial}, Found({self.initial})
+        level, found = {self.initial}, StateGraph({self.initial})
         while level:
             found.levels.append(level)
             following = set()
             for state in level:
-                for name in self.wrong_in(state):
+                for name in self.violated_in(state):
                     found.violated[name] = min(found.depth, found.violated.get(name, found.depth))
                 edges = found.edges[state] = []
                 for action, successor, wrong in self.steps(state):
@@ -149,13 +149,13 @@ class ReferenceExplorer:
             level = following - found.states
             found.states |= level
             found.depth += bool(level)
-            if most_states is not None and len(found.states) > most_states:
-                raise TooManyStates(f"more than {most_states} states")
+            if max_states is not None and len(found.states) > max_states:
+                raise TooManyStates(f"more than {max_states} states")
         return found
 
     # Steps of the system
 
-    def steps(self, state: Global) -> Iterator[Transition]:
+    def steps(self, state: ReferenceState) -> Iterator[Transition]:
         """Yield every transition."""
         for p, dests in self.allowed_sends(state):
             yield from self.send_steps(state, p, dests)
@@ -165,7 +165,7 @@ class ReferenceExplorer:
                 rest = state._replace(network=self.without(state.network, transit))
                 for number, effect in enumerate(self.offered(state, transit)):
                     yield ("receive", transit, number), self.apply(rest, effect), effect.wrong
-        for p, local in up(state):
+        for p, local in live_processes(state):
             for number, effect in enumerate(self.internal(p, local)):
                 yield ("internal", p, number), self.apply(state, effect), effect.wrong
         for number, joint in enumerate(self.joint(state)):
@@ -174,7 +174,7 @@ class ReferenceExplorer:
         for action, fault, after in self.fault_steps(state) if any(self.bounds.faults) else ():
             yield action, after._replace(faults=replaced(state.faults, fault + 1, state.faults[fault] + 1)), frozenset()
 
-    def fault_steps(self, state: Global) -> Iterator[tuple[tuple[Any, ...], int, Global]]:
+    def fault_steps(self, state: ReferenceState) -> Iterator[tuple[tuple[Any, ...], int, ReferenceState]]:
         left = [limit - used for limit, used in zip(self.bounds.faults, state.faults, strict=True)]
         for transit in self.in_transit(state.network):
             if left[DUPLICATES]:
@@ -192,10 +192,10 @@ class ReferenceExplorer:
                 new = Local(self.initial.locals[p - 1].state, local.past, before=number_sent(local, p))
                 yield ("restart", p), RESTARTS, state._replace(locals=replaced(state.locals, p, new))
 
-    def allowed_sends(self, state: Global) -> Iterator[tuple[int, frozenset[int]]]:
+    def allowed_sends(self, state: ReferenceState) -> Iterator[tuple[int, frozenset[int]]]:
         """Yield the senders and destination sets that the bound or the scenario allows now."""
         total = len(all_sent(state))
-        for p, local in up(state):
+        for p, local in live_processes(state):
             number = number_sent(local, p)
             if self.script:
                 for message, after in self.script.messages.items():
@@ -204,7 +204,7 @@ class ReferenceExplorer:
             elif total < self.bounds.sends and number < self.bounds.per_process:
                 yield from ((p, dests) for dests in self.bounds.destination_sets(p))
 
-    def send_steps(self, state: Global, p: int, dests: frozenset[int]) -> Iterator[Transition]:
+    def send_steps(self, state: ReferenceState, p: int, dests: frozenset[int]) -> Iterator[Transition]:
         for number, effect in enumerate(self.send(p, state.locals[p - 1], dests)):
             met = [t for t in effect.transits if t.sent and self.bounds.channel == "rendezvous"]
             met.sort(key=lambda transit: transit.packet.to)
@@ -212,8 +212,8 @@ class ReferenceExplorer:
                 yield ("send", p, dests, number), after, wrong
 
     def receive_all(
-        self, state: Global, transits: list[Transit], wrong: frozenset[str]
-    ) -> Iterator[tuple[Global, frozenset[str]]]:
+        self, state: ReferenceState, transits: list[Transit], wrong: frozenset[str]
+    ) -> Iterator[tuple[ReferenceState, frozenset[str]]]:
         """Yield every outcome of receiving these packets one after the other."""
         if not transits:
             yield state, wrong
@@ -222,7 +222,7 @@ class ReferenceExplorer:
         for effect in self.offered(state, transits[0]):
             yield from self.receive_all(self.apply(rest, effect), transits[1:], wrong | effect.wrong)
 
-    def may_arrive(self, state: Global, transit: Transit, receivable: list[Transit]) -> bool:
+    def may_arrive(self, state: ReferenceState, transit: Transit, receivable: list[Transit]) -> bool:
         """Return whether the `arrive` lines of the scenario let this packet be received."""
         p = transit.packet.to
         order = self.script.arrivals.get(p, ()) if self.script else ()
@@ -240,17 +240,17 @@ class ReferenceExplorer:
         waiting = {t.sent.id for t in self.in_transit(state.network) if t.sent and t.packet.to == p} - ready
         return earlier <= waiting | {sent.id for sent in state.locals[p - 1].held}
 
-    def apply(self, state: Global, effect: Effect) -> Global:
+    def apply(self, state: ReferenceState, effect: Effect) -> ReferenceState:
         p = effect.process
         orders = state.orders and replaced(state.orders, p, state.orders[p - 1] + effect.delivered)
         network = self.with_all(state.network, effect.transits)
-        return Global(replaced(state.locals, p, effect.local), network, state.faults, orders)
+        return ReferenceState(replaced(state.locals, p, effect.local), network, state.faults, orders)
 
-    def joint(self, state: Global) -> list[Any]:
-        states = tuple(local.state for _, local in up(state))
+    def joint(self, state: ReferenceState) -> list[Any]:
+        states = tuple(local.state for _, local in live_processes(state))
         return distinct(self.model.joint(states)) if len(states) == len(state.locals) else []
 
-    def offered(self, state: Global, transit: Transit) -> list[Effect]:
+    def offered(self, state: ReferenceState, transit: Transit) -> list[Effect]:
         return self.receive(state.locals[transit.packet.to - 1], transit)
 
     # Steps of one process
@@ -318,11 +318,11 @@ class ReferenceExplorer:
         return message
 
     def intern(self, value: Any) -> Any:
-        return self.values.setdefault(typed(value), value)
+        return self.values.setdefault(typed_key(value), value)
 
     # Channels
 
-    def receivable(self, state: Global) -> list[Transit]:
+    def receivable(self, state: ReferenceState) -> list[Transit]:
         """Return the packets that the model takes now and the channel lets through."""
         if not self.queued:
             return [t for t, _ in state.network if self.offered(state, t)]
@@ -356,11 +356,11 @@ class ReferenceExplorer:
 
     # Properties of single states
 
-    def wrong_in(self, state: Global) -> Iterator[str]:
+    def violated_in(self, state: ReferenceState) -> Iterator[str]:
         """Yield the names of the properties that the state violates."""
         if not self.moves(state) and self.undelivered(state):
             yield "Delivery"
-        for p, local in up(state):
+        for p, local in live_processes(state):
             ready = {m for effect in self.internal(p, local) for m in effect.delivered}
             if any(due(sent, local.past, p) and sent.id not in ready for sent in local.held):
                 yield "NoNeedlessDelay"
@@ -387,15 +387,20 @@ class ReferenceExplorer:
         wrong = ["Missing" + where] * bool(required - facts) + ["Redundant" + where] * bool(facts - required)
         return wrong and ["Minimality", *wrong]
 
-    def undelivered(self, state: Global) -> set[MessageId]:
+    def undelivered(self, state: ReferenceState) -> set[MessageId]:
         """Return the messages that are not delivered at some destination that is up."""
         sent = all_sent(state)
-        return {s.id for p, o in up(state) for s in sent if p in s.message.dests and (s.id, p) not in o.past.delivered}
+        return {
+            s.id
+            for p, o in live_processes(state)
+            for s in sent
+            if p in s.message.dests and (s.id, p) not in o.past.delivered
+        }
 
-    def moves(self, state: Global) -> set[tuple[Any, ...]]:
+    def moves(self, state: ReferenceState) -> set[tuple[Any, ...]]:
         """Return the enabled progress steps, as weak fairness tells them apart; none in a quiescent state."""
         enabled: set[tuple[Any, ...]] = {("receive", transit) for transit in self.receivable(state)}
-        enabled |= {("internal", p) for p, local in up(state) if self.internal(p, local)}
+        enabled |= {("internal", p) for p, local in live_processes(state) if self.internal(p, local)}
         if self.joint(state):
             enabled.add(("joint",))
         if self.script:
@@ -409,7 +414,7 @@ def alternatives(answer: Any) -> list[Step]:
 
 
 def distinct(values: Iterable[Any]) -> list[Any]:
-    return list({typed(value): value for value in values}.values())
+    return list({typed_key(value): value for value in values}.values())
 
 
 def fields_of(sent: Sent) -> Message:
@@ -437,11 +442,11 @@ def due(sent: Sent, here: Past, p: int) -> bool:
     return sent.must_precede() & (sent.past.to(p)) <= here.delivered_at(p)
 
 
-def up(state: Global) -> list[tuple[int, Local]]:
+def live_processes(state: ReferenceState) -> list[tuple[int, Local]]:
     return [(p, local) for p, local in enumerate(state.locals, 1) if local.state is not DOWN]
 
 
-def all_sent(state: Global) -> frozenset[Sent]:
+def all_sent(state: ReferenceState) -> frozenset[Sent]:
     return frozenset().union(*(local.past.sent for local in state.locals))
 
 
@@ -454,7 +459,7 @@ def replaced(items: tuple[Any, ...], position: int, item: Any) -> tuple[Any, ...
     return (*items[: position - 1], item, *items[position:])
 
 
-def plain(state: Global) -> tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]:
+def to_direct_state(state: ReferenceState) -> tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]:
     """Convert a state of a direct model without faults to the form that `all_states` yields."""
     transits = set()
     for key, content in state.network:
@@ -465,7 +470,7 @@ def plain(state: Global) -> tuple[tuple[tuple[State, Past], ...], frozenset[tupl
     )
 
 
-def explored(model: Model, most_states: int = 200_000, **bounds: Any) -> Found:
+def explored(model: Model, most_states: int = 200_000, **bounds: Any) -> StateGraph:
     """Explore `model` within `bounds`, by default with its own channel and destination sets."""
     within = Bounds(**({"dests": model.load, "channel": model.channel} | bounds))
     return ReferenceExplorer(model, within).explore(most_states)

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import networkx as nx
 
-from reference_explorer import Found, Global, ReferenceExplorer, all_sent
+from reference_explorer import ReferenceExplorer, ReferenceState, StateGraph, all_sent
 
 
 class Expected(NamedTuple):
@@ -22,7 +22,7 @@ class Expected(NamedTuple):
 class Cycle(NamedTuple):
     """States that progress steps connect strongly. `is_closed`: no enabled progress step leaves them."""
 
-    states: set[Global]
+    states: set[ReferenceState]
     is_fair: bool
     is_closed: bool
 
@@ -30,7 +30,7 @@ class Cycle(NamedTuple):
 class Verdicts:
     """Evaluates properties on a complete exploration."""
 
-    def __init__(self, explorer: ReferenceExplorer, found: Found) -> None:
+    def __init__(self, explorer: ReferenceExplorer, found: StateGraph) -> None:
         self.explorer, self.found = explorer, found
         self.enabled = {state: explorer.moves(state) for state in found.states}
         self.cycles = list(self.find_cycles())
@@ -57,7 +57,7 @@ class Verdicts:
         happens = any(map(needs.get(name, all_sent), self.found.states))
         return Expected("holds" if happens and self.can_finish() else "incomplete", None, None)
 
-    def distance(self, test: Callable[[Global], Any]) -> int | None:
+    def distance(self, test: Callable[[ReferenceState], Any]) -> int | None:
         """Return the steps of a shortest run to a state that passes the test."""
         return next((depth for depth, level in enumerate(self.found.levels) if any(map(test, level))), None)
 
@@ -66,14 +66,14 @@ class Verdicts:
         copies = {(message[:2], p) for message in script.messages for p in message.dests} if script else set()
         return any(copies <= all_delivered(state) for state in self.found.states)
 
-    def partly_delivered(self, state: Global) -> set[Any]:
+    def partly_delivered(self, state: ReferenceState) -> set[Any]:
         return self.explorer.undelivered(state) & {message for message, _ in all_delivered(state)}
 
-    def refused(self, state: Global) -> set[Any]:
+    def refused(self, state: ReferenceState) -> set[Any]:
         taken = {action[1:3] for action, _ in self.found.edges[state] if action[0] == "send"}
         return set(self.explorer.allowed_sends(state)) - taken
 
-    def progress(self, state: Global) -> list[tuple[Any, Global]]:
+    def progress(self, state: ReferenceState) -> list[tuple[Any, ReferenceState]]:
         """Return the progress steps of a state, labelled as in `enabled`."""
         labelled = ((action[: 1 if action[0] == "joint" else 2], after) for action, after in self.found.edges[state])
         return [(label, after) for label, after in labelled if label in self.enabled[state]]
@@ -91,15 +91,15 @@ class Verdicts:
                 yield Cycle(states, always <= taken, stays and not held_back)
 
 
-def all_delivered(state: Global) -> frozenset[Any]:
+def all_delivered(state: ReferenceState) -> frozenset[Any]:
     return frozenset().union(*(local.past.delivered for local in state.locals))
 
 
-def shares_two(state: Global) -> bool:
+def shares_two(state: ReferenceState) -> bool:
     return any(len(set(a) & set(b)) > 1 for a, b in combinations(state.orders, 2))
 
 
-def orders_conflict(state: Global) -> bool:
+def orders_conflict(state: ReferenceState) -> bool:
     """Return whether two processes made their first deliveries of two messages in opposite orders."""
     pairs = {pair for order in state.orders for pair in combinations(dict.fromkeys(order), 2)}
     return any((b, a) in pairs for a, b in pairs)

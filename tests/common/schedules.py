@@ -9,10 +9,10 @@ from pathlib import Path
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.loading import load_model
-from precede.checker.result import InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent, Witness
+from precede.checker.result import Counterexample, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
 from precede.checker.run import Run
 from precede.checker.scenario import Scenario, load_scenario, scripted_bounds
-from precede.checker.trace import Trace, record
+from precede.checker.trace import Trace, record_trace
 from precede.checker.trace.data import TraceState, TraceStep
 
 SCENARIOS = Path(__file__).parents[1] / "scenarios"
@@ -55,7 +55,7 @@ def calls_of(model: str, bounds: Bounds, readings: tuple[str, ...] = ()) -> Mode
     return ModelCalls(load_model(model, readings), bounds)
 
 
-def own_model(folder: Path, source: str = NO_ORDER, name: str = "NoOrder") -> str:
+def write_user_model(folder: Path, source: str = NO_ORDER, name: str = "NoOrder") -> str:
     file = folder / "own.py"
     file.write_text(source)
     return f"{file}:{name}"
@@ -74,18 +74,18 @@ def random_schedule(run: Run, steps: int, seed: int) -> Schedule:
 
 def random_trace(model: str, bounds: Bounds, steps: int, seed: int = 1, readings: tuple[str, ...] = ()) -> Trace:
     calls = calls_of(model, bounds, readings)
-    return record(calls, bounds, random_schedule(Run(calls, bounds), steps, seed))
+    return record_trace(calls, bounds, random_schedule(Run(calls, bounds), steps, seed))
 
 
 def triangle_trace(folder: Path) -> Trace:
     """The triangle with a model that has no delivery condition: 2.1 is delivered at 3 before 1.1."""
     bounds = Bounds(3, 3)
     schedule = (*TRIANGLE, ReceiveEvent(3, (2, 1)))
-    witness = Witness(
+    witness = Counterexample(
         schedule, "process 3 delivers 2.1 although 1.1 <script> is not delivered there", 3, (2, 1), (1, 1)
     )
-    calls = calls_of(own_model(folder), bounds)
-    return record(calls, bounds, schedule, property="CausalOrder", witness=witness)
+    calls = calls_of(write_user_model(folder), bounds)
+    return record_trace(calls, bounds, schedule, property="CausalOrder", witness=witness)
 
 
 def hostile_trace(folder: Path, evil: str, state: object) -> Trace:
@@ -120,13 +120,13 @@ def _hostile_step(step: TraceStep, evil: str, state: object) -> TraceStep:
     )
 
 
-def scripted(name: str, model: str, channel: str = "unordered") -> tuple[Scenario, Bounds, Run]:
+def start_scenario(name: str, model: str, channel: str = "unordered") -> tuple[Scenario, Bounds, Run]:
     scenario = load_scenario(SCENARIOS / f"{name}.txt")
     bounds = scripted_bounds(scenario, Bounds(channel=channel))
     return scenario, bounds, Run(calls_of(model, bounds), bounds, scenario)
 
 
-def every_run(run: Run) -> tuple[int, int]:
+def count_by_replay(run: Run) -> tuple[int, int]:
     """Count the reachable states and transitions by replaying every schedule from the start."""
 
     def after(schedule: Schedule) -> Run:

@@ -7,13 +7,13 @@ from typing import Any, NamedTuple
 
 from precede.checker.bounds import Bounds
 from precede.models import Model
-from reference_explorer import Global, ReferenceExplorer
+from reference_explorer import ReferenceExplorer, ReferenceState
 
 
-class Followed(NamedTuple):
+class ScriptResult(NamedTuple):
     """The final state, the properties that the last step violates, and the receivable (process, message) pairs."""
 
-    state: Global
+    state: ReferenceState
     wrong: set[str]
     receivable: set[tuple[int, tuple[int, int]]]
 
@@ -33,26 +33,26 @@ def internal(process: int, depends_on: int = 0) -> tuple[Any, ...]:
     return "internal", process, depends_on
 
 
-def followed(model: Model, *script: tuple[Any, ...], **bounds: Any) -> Followed:
+def run_script(model: Model, *script: tuple[Any, ...], **bounds: Any) -> ScriptResult:
     """Run `script` and describe its last step. Raises AssertionError if a step is not enabled."""
     within = Bounds(**({"sends": 9, "channel": model.channel} | bounds))
     naive = ReferenceExplorer(model, within)
     state = naive.initial
     wrong: set[str] = set()
     for event in script:
-        found = [(after, wrong) for action, after, wrong in naive.steps(state) if _named(action) == event]
+        found = [(after, wrong) for action, after, wrong in naive.steps(state) if _to_script_step(action) == event]
         assert len(found) == 1, (event, len(found))
         state, wrong = found[0]
-    return Followed(state, wrong, set(_receivable(naive, state)))
+    return ScriptResult(state, wrong, set(_receivable(naive, state)))
 
 
-def _receivable(naive: ReferenceExplorer, state: Global) -> Iterator[tuple[int, tuple[int, int]]]:
+def _receivable(naive: ReferenceExplorer, state: ReferenceState) -> Iterator[tuple[int, tuple[int, int]]]:
     for transit in naive.receivable(state):
         if transit.sent:
             yield transit.packet.to, transit.sent.id
 
 
-def _named(action: Any) -> tuple[Any, ...]:
+def _to_script_step(action: Any) -> tuple[Any, ...]:
     if action[0] == "receive":
         return "receive", action[1].packet.to, action[1].sent.id, action[2]
     return tuple(action)

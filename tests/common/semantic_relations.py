@@ -151,6 +151,6 @@ class Events:
         }
 
 
-def named(history: History) -> Callable[[Id], Event]:
+def send_events(history: History) -> Callable[[Id], Event]:
     """Return the function that maps a message id to its send event."""
     return lambda m: send_of(history.sends[m])

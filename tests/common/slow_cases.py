@@ -8,14 +8,14 @@ from typing import Any
 import pytest
 
 
-def quick(cases: Iterable[Any], kept: Container[Any] | Callable[[Any], bool]) -> list[Any]:
+def sweep_except(cases: Iterable[Any], kept: Container[Any] | Callable[[Any], bool]) -> list[Any]:
     """Return the cases, marking those not in `kept` as slow. It is an error to keep all or none."""
     is_kept = kept if callable(kept) else kept.__contains__
-    marked = [case if is_kept(case) else left_to_the_sweep(case) for case in cases]
+    marked = [case if is_kept(case) else mark_slow(case) for case in cases]
     assert 0 < sum(isinstance(case, type(pytest.param())) for case in marked) < len(marked)
     return marked
 
 
-def left_to_the_sweep(case: Any) -> Any:
+def mark_slow(case: Any) -> Any:
     values = case if isinstance(case, tuple) else (case,)
     return pytest.param(*values, marks=pytest.mark.sweep)

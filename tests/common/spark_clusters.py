@@ -14,8 +14,8 @@ from pathlib import Path
 import pyspark
 
 HOME = Path(pyspark.__file__).parent
-PLACE = "127.0.0.1"
-SECONDS = 180
+LOOPBACK = "127.0.0.1"
+STARTUP_SECONDS = 180
 
 
 @contextmanager
@@ -28,9 +28,9 @@ def cluster(scratch: Path, workers: int = 2, before: Sequence[str] = (), memory:
 
     def start(name: str, kind: str, *arguments: str, before: Sequence[str] = ()) -> Path:
         log = scratch / f"{name}.log"
-        command = [*before, str(HOME / "bin" / "spark-class"), f"org.apache.spark.deploy.{kind}", "--host", PLACE]
+        command = [*before, str(HOME / "bin" / "spark-class"), f"org.apache.spark.deploy.{kind}", "--host", LOOPBACK]
         environment = os.environ | {
-            "SPARK_HOME": str(HOME), "SPARK_LOCAL_IP": PLACE, "SPARK_LOG_DIR": str(scratch),
+            "SPARK_HOME": str(HOME), "SPARK_LOCAL_IP": LOOPBACK, "SPARK_LOG_DIR": str(scratch),
             "PYSPARK_PYTHON": sys.executable,
         }  # fmt: skip
         with log.open("wb") as said:
@@ -44,11 +44,11 @@ def cluster(scratch: Path, workers: int = 2, before: Sequence[str] = (), memory:
 
     try:
         log = start("master", "master.Master")
-        url = said_in(log, rf"Starting Spark master at (spark://{re.escape(PLACE)}:\d+)")
+        url = wait_for_log(log, rf"Starting Spark master at (spark://{re.escape(LOOPBACK)}:\d+)")
         for number in range(workers):
             place = ["--work-dir", str(scratch / f"worker{number}"), "--cores", "1", "--memory", memory]
             log = start(f"worker{number}", "worker.Worker", *place, url, before=before)
-            said_in(log, "(Successfully registered with master)")
+            wait_for_log(log, "(Successfully registered with master)")
         yield url
     finally:
         for process in reversed(started):
@@ -62,10 +62,10 @@ def cluster(scratch: Path, workers: int = 2, before: Sequence[str] = (), memory:
                 process.wait()
 
 
-def said_in(log: Path, pattern: str) -> str:
+def wait_for_log(log: Path, pattern: str) -> str:
     """Wait until a log matches `pattern`, and return the first group."""
     begun = time.monotonic()
-    while time.monotonic() - begun < SECONDS:
+    while time.monotonic() - begun < STARTUP_SECONDS:
         found = re.search(pattern, log.read_text(errors="replace"))
         if found:
             return found[1]
@@ -73,7 +73,7 @@ def said_in(log: Path, pattern: str) -> str:
     raise TimeoutError(log.read_text(errors="replace")[-2000:])
 
 
-def shadowed(folder: Path) -> list[str]:
+def shadow_prefix(folder: Path) -> list[str]:
     """Return a command prefix that hides `folder` behind an empty one."""
     rights = ["unshare", "--mount"] if os.getuid() == 0 else ["unshare", "--user", "--map-root-user", "--mount"]
     return [*rights, "sh", "-c", 'mount -t tmpfs other "$0" && exec "$@"', str(folder)]
@@ -82,11 +82,11 @@ def shadowed(folder: Path) -> list[str]:
 def can_shadow(folder: Path) -> bool:
     """Whether this machine allows `shadow_prefix`."""
     try:
-        return subprocess.run([*shadowed(folder), "true"], capture_output=True, timeout=60).returncode == 0
+        return subprocess.run([*shadow_prefix(folder), "true"], capture_output=True, timeout=60).returncode == 0
     except OSError:
         return False
 
 
-def precede(*arguments: str, seconds: float = 900) -> subprocess.CompletedProcess[str]:
+def run_precede(*arguments: str, seconds: float = 900) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "precede.checker.cli", *arguments]
     return subprocess.run(command, capture_output=True, text=True, timeout=seconds)

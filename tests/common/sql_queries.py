@@ -7,7 +7,7 @@ import random
 
 import pyarrow as pa
 
-QUICK = [
+DUCKDB_QUERIES = [
     "SELECT count(*) FROM states;",
     "select COUNT(1), Sum(WAYS), avg(s.ways), count(DISTINCT locals), max(size(packets)), min(locals) from STATES s",
     "SELECT * FROM states ORDER BY high, low LIMIT 5 -- the first",
@@ -80,5 +80,7 @@ GRAMMAR = {
 }  # fmt: skip
 
 
-def drawn(dice: random.Random, symbol: str = "QUERY") -> str:
-    return " ".join(drawn(dice, word) if word in GRAMMAR else word for word in dice.choice(GRAMMAR[symbol]).split())
+def random_query(dice: random.Random, symbol: str = "QUERY") -> str:
+    return " ".join(
+        random_query(dice, word) if word in GRAMMAR else word for word in dice.choice(GRAMMAR[symbol]).split()
+    )

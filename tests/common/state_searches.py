@@ -11,7 +11,7 @@ from precede.checker.loading import load_model
 from precede.checker.result import Result
 from precede.checker.run import Run
 
-EVERYTHING = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
+ALL_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 
 small_bounds = st.builds(
     Bounds,
@@ -23,19 +23,19 @@ small_bounds = st.builds(
 )
 
 
-def explored(model: str, bounds: Bounds, keep: str, *readings: str) -> Result:
+def explore_model(model: str, bounds: Bounds, keep: str, *readings: str) -> Result:
     """Explore a built-in model with the explicit-state engine, in the storage mode `keep`."""
-    return explore(ModelCalls(load_model(model, readings), bounds), bounds, EVERYTHING, keep=keep)
+    return explore(ModelCalls(load_model(model, readings), bounds), bounds, ALL_PROPERTIES, keep=keep)
 
 
-def facts(result: Result) -> list[object]:
+def comparable_fields(result: Result) -> list[object]:
     """Return the parts of a result that must not depend on the storage mode."""
     counts = (result.distinct_states, result.transitions, result.depth, result.local_states, result.packets)
     verdicts = [(p.name, p.verdict, p.trace_length, p.counts) for p in result.properties]
     return [result.verdict, result.complete, verdicts, counts if result.complete else None]
 
 
-def take_witnesses(result: Result) -> None:
+def assert_counterexamples_replay(result: Result) -> None:
     """Assert that every counterexample is a run of the model."""
     for item in result.properties:
         if item.witness is not None:

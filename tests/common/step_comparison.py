@@ -17,8 +17,16 @@ from typing import Any, NamedTuple
 
 import z3
 
-from formulas_in_python import State, Value, evaluable, functions_of, part, places, translated
-from past_relations import CHOSEN, History, Id, elements, history_of, pasts
+from formulas_in_python import (
+    State,
+    Value,
+    argument_constants,
+    compile_formula,
+    drop_conjuncts,
+    functions_of,
+    get_field,
+)
+from past_relations import CHOICE_VALIDATORS, History, Id, elements, history_of, pasts
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.loading import load_model
@@ -36,20 +44,20 @@ class Move(NamedTuple):
     after: Run
 
 
-def start(model: str, bounds: Bounds, settings: tuple[str, ...] = (), kind: type[Run] = Run) -> Run:
+def initial_run(model: str, bounds: Bounds, settings: tuple[str, ...] = (), kind: type[Run] = Run) -> Run:
     """Return an empty run. The model's calls are cached, because states recur."""
     calls = ModelCalls(load_model(model, settings=settings), bounds)
     calls.send, calls.receive, calls.signal = cache(calls.send), cache(calls.receive), cache(calls.signal)
     return kind(calls, bounds)
 
 
-def walks(start: Run, runs: int) -> Iterator[Move]:
+def random_moves(start: Run, runs: int) -> Iterator[Move]:
     """Yield the steps of `runs` random runs."""
     chance = random.Random(0)
     for _ in range(runs):
         run = start
         while events := run.enabled():
-            move = moved(run, chance.choice(events))
+            move = take_step(run, chance.choice(events))
             yield move
             run = move.after
 
@@ -63,25 +71,25 @@ def all_moves(start: Run) -> Iterator[Move]:
         if (state := run.global_state()) in reached:
             continue
         reached.add(state)
-        moves = [moved(run, event) for event in run.enabled()]
+        moves = [take_step(run, event) for event in run.enabled()]
         todo += [move.after for move in moves]
-        around = {p: _around(run, p) for p in run.processes}
+        around = {p: _local_view(run, p) for p in run.processes}
         new = [m for m in moves if (around[m.taken.event.process], m.taken.event) not in seen]
         yield from new or [Move(run, None, run)] * (not seen.issuperset(around.values()))
         seen |= {(around[m.taken.event.process], m.taken.event) for m in new} | set(around.values())
 
 
-SMALL = {Bounds(processes=3, sends=2): (108, 216), Bounds(processes=3, sends=3, dests="unicast"): (270, 486)}
+SMALL_BOUNDS = {Bounds(processes=3, sends=2): (108, 216), Bounds(processes=3, sends=3, dests="unicast"): (270, 486)}
 """Bounds for `all_moves`, with the numbers of distinct sends and receives. The numbers are the same for all models that
 keep causal order without needless delay, since these have the same causal pasts."""
 
 
-def _around(run: Run, p: int) -> tuple[object, ...]:
+def _local_view(run: Run, p: int) -> tuple[object, ...]:
     """Return a process's state, causal past and incoming packets."""
     return run.locals[p], tuple(tuple(t[:2] for t in run.on_channel(q, p)) for q in run.processes)
 
 
-def moved(run: Run, event: Any) -> Move:
+def take_step(run: Run, event: Any) -> Move:
     """Apply `event` to a copy of the run."""
     after = copy(run)
     after.locals, after.in_transit, after.faults = dict(run.locals), dict(run.in_transit), dict(run.faults)
@@ -89,7 +97,7 @@ def moved(run: Run, event: Any) -> Move:
 
 
 @dataclass(frozen=True)
-class Tie:
+class StepMapping:
     """The correspondence between a proof's transition system and a Python model.
 
     - send, receive: (state, process, message, steps) -> action.
@@ -146,20 +154,24 @@ class Tie:
         return {self.functions[of].name(): value for of, value in found.items()}
 
 
-class Symbolic:
+class CompiledSystem:
     """A system's guards and updates as Python functions of a state, without the omitted pseudo-code steps."""
 
-    def __init__(self, tie: Tie, steps: Steps) -> None:
+    def __init__(self, tie: StepMapping, steps: Steps) -> None:
         self.tie = tie
         self.functions = {of: function.name() for of, function in tie.functions.items()}
         self.domains = {
             of: [function.domain(k).name() for k in range(function.arity())] for of, function in tie.functions.items()
         }
         actions = actions_of(tie, steps)
-        self.guards = {name: translated(evaluable(action.guard, tie.unknown)) for name, action in actions.items()}
-        self.guards["receive?"] = translated(evaluable(actions["receive"].guard, (*tie.unknown, *tie.untaken)))
+        self.guards = {
+            name: compile_formula(drop_conjuncts(action.guard, tie.unknown)) for name, action in actions.items()
+        }
+        self.guards["receive?"] = compile_formula(
+            drop_conjuncts(actions["receive"].guard, (*tie.unknown, *tie.untaken))
+        )
         self.after = {
-            (name, of): translated(part(action.after, of)(*places(function)))
+            (name, of): compile_formula(get_field(action.after, of)(*argument_constants(function)))
             for name, action in actions.items()
             for of, function in tie.functions.items()
         }
@@ -191,19 +203,21 @@ class Symbolic:
                 return True
         return False
 
-    def is_right(self, of: str, name: str, state: State, j: int, M: Id, after: Mapping[str, Value]) -> bool:
+    def is_ghost_valid(self, of: str, name: str, state: State, j: int, M: Id, after: Mapping[str, Value]) -> bool:
         """Whether the ghost has a valid value after the step."""
         function = self.functions[of]
-        chosen = (CHOSEN | self.tie.chosen).get(function)
+        chosen = (CHOICE_VALIDATORS | self.tie.chosen).get(function)
         if chosen:
             return all(chosen(after, value(), *args) for args, value in self.values(of, name, state, j, M))
         return all(value() == after[function](*args) for args, value in self.values(of, name, state, j, M))
 
 
-def first_difference(tie: Tie, moves: Iterable[Move], steps: Steps = ALL_STEPS) -> tuple[str | None, Counter[str]]:
+def first_difference(
+    tie: StepMapping, moves: Iterable[Move], steps: Steps = ALL_STEPS
+) -> tuple[str | None, Counter[str]]:
     """The first guard or field in which a step differs from that of the symbolic system, and how many sends, receives
     and waits were compared."""
-    symbolic = Symbolic(tie, steps)
+    symbolic = CompiledSystem(tie, steps)
     seen: Counter[str] = Counter()
     for move in moves:
         if difference := difference_in(symbolic, move, seen):
@@ -211,7 +225,7 @@ def first_difference(tie: Tie, moves: Iterable[Move], steps: Steps = ALL_STEPS) 
     return None, seen
 
 
-def difference_in(symbolic: Symbolic, move: Move, seen: Counter[str]) -> str | None:
+def difference_in(symbolic: CompiledSystem, move: Move, seen: Counter[str]) -> str | None:
     """Return the name of the first guard or field that differs in one step, or None."""
     tie, (run, taken, after) = symbolic.tie, move
     history = history_of(run, after)
@@ -244,36 +258,36 @@ def difference_in(symbolic: Symbolic, move: Move, seen: Counter[str]) -> str | N
             if symbolic.differs(of, *here, first, transit.packet.control):
                 return of
     then = tie.relations(history_of(after, after))
-    return next((of for of in tie.ghosts if not symbolic.is_right(of, *here, then)), None)
+    return next((of for of in tie.ghosts if not symbolic.is_ghost_valid(of, *here, then)), None)
 
 
-def actions_of(tie: Tie, steps: Steps = ALL_STEPS) -> dict[str, Action]:
+def actions_of(tie: StepMapping, steps: Steps = ALL_STEPS) -> dict[str, Action]:
     """The send and the receive of M at j."""
     j, M = z3.Const("j", Process), z3.Const("M", tie.sort)
     return {"send": tie.send(tie.state, j, M, steps), "receive": tie.receive(tie.state, j, M, steps)}
 
 
-def updates(tie: Tie) -> list[tuple[str, str]]:
+def ghost_updates(tie: StepMapping) -> list[tuple[str, str]]:
     """Return the pairs (action, ghost) in which the action updates the ghost."""
     return [
         (name, of)
         for name, action in actions_of(tie).items()
         for of in tie.ghosts
-        if part(action.after, of) is not part(tie.state, of)
+        if get_field(action.after, of) is not get_field(tie.state, of)
     ]
 
 
-def forgetful(tie: Tie, action: str, ghost: str) -> Tie:
+def without_ghost_update(tie: StepMapping, action: str, ghost: str) -> StepMapping:
     """Return the mapping with a mutated system, in which `action` does not update `ghost`."""
     step = getattr(tie, action)
 
     def forgets(s: Any, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
         taken = step(s, j, M, steps)
-        return replace(taken, after=_with(taken.after, ghost.split("."), part(s, ghost)))
+        return replace(taken, after=_replace_path(taken.after, ghost.split("."), get_field(s, ghost)))
 
     return replace(tie, **{action: forgets})
 
 
-def _with(state: Any, path: list[str], value: Any) -> Any:
+def _replace_path(state: Any, path: list[str], value: Any) -> Any:
     name, *rest = path
-    return replace(state, **{name: _with(getattr(state, name), rest, value) if rest else value})
+    return replace(state, **{name: _replace_path(getattr(state, name), rest, value) if rest else value})

@@ -14,7 +14,7 @@ from typing import Any
 
 import z3
 
-from formulas_in_python import State, evaluable, functions_of, part, places, translated
+from formulas_in_python import State, argument_constants, compile_formula, drop_conjuncts, functions_of, get_field
 from past_relations import history_of, pasts
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
@@ -26,18 +26,18 @@ from precede.proofs.pasts import Message, Process
 from precede.proofs.steps import ALL_STEPS, Action, Steps
 
 Id = tuple[int, int]
-Taken = tuple[str, tuple[Any, ...]]
+ActionCall = tuple[str, tuple[Any, ...]]
 """An action's name and arguments."""
-LONGEST = 40
+MAX_STEPS = 40
 """The length limit of a run, since a token may circulate for ever."""
 DEFAULTS = {"Bool": False, "Int": 0, "Process": 0, "Message": (0, 0)}
 PASTS = ("sent", "past", "delivered", "covered")
-BEFORE = {"hb": "past", **{f"{of}_before": of for of in ("delivered", "covered", "newest", "latest")}}
+SEND_SNAPSHOTS = {"hb": "past", **{f"{of}_before": of for of in ("delivered", "covered", "newest", "latest")}}
 """Relations that a send fixes for its message, each with the sender's relation that it copies."""
 
 
 @dataclass(frozen=True)
-class Stepwise:
+class RunMapping:
     """The correspondence between a proof's transition system and a Python model.
 
     - observed, carried: each field's value in a run, as a function of (follower, ...) or (follower, control, ...).
@@ -57,7 +57,7 @@ class Stepwise:
     where: Mapping[str, Callable[..., bool]] = field(default_factory=dict)
     actions: Mapping[str, tuple[tuple[z3.SortRef, ...], Callable[..., Action]]] = field(default_factory=dict)
     sends: tuple[str, ...] = ("send",)
-    meaning: Callable[[Follower, StepTaken], Iterable[Taken]] = lambda follower, taken: ()
+    meaning: Callable[[Follower, StepTaken], Iterable[ActionCall]] = lambda follower, taken: ()
     enabled: Callable[[Run], Mapping[str, set[tuple[Any, ...]]]] = lambda run: {}
     senders: Callable[[Run], set[int]] | None = None
     given: Mapping[str, Callable[..., Any]] = field(default_factory=dict)
@@ -67,22 +67,22 @@ class Stepwise:
     readings: tuple[str, ...] = ()
 
 
-class System:
+class CompiledActions:
     """A system's actions as Python functions of a state, without the omitted pseudo-code steps."""
 
-    def __init__(self, tie: Stepwise, steps: Steps = ALL_STEPS) -> None:
+    def __init__(self, tie: RunMapping, steps: Steps = ALL_STEPS) -> None:
         self.functions = {function.name(): (of, function) for of, function in functions_of(tie.state).items()}
         self.guards: dict[str, Callable[[State], bool]] = {}
         self.may: dict[str, Callable[[State], bool]] = {}
         self.after: dict[str, dict[str, Callable[[State], Any]]] = {}
         for name, (sorts, action) in tie.actions.items():
             taken = action(tie.state, *(z3.Const(f"a{k}", sort) for k, sort in enumerate(sorts)), steps)
-            self.guards[name] = translated(taken.guard)
-            self.may[name] = translated(evaluable(taken.guard, tie.fixed.get(name, ())))
+            self.guards[name] = compile_formula(taken.guard)
+            self.may[name] = compile_formula(drop_conjuncts(taken.guard, tie.fixed.get(name, ())))
             self.after[name] = {
-                function.name(): translated(part(taken.after, of)(*places(function)))
+                function.name(): compile_formula(get_field(taken.after, of)(*argument_constants(function)))
                 for of, function in self.functions.values()
-                if part(taken.after, of) is not part(tie.state, of)
+                if get_field(taken.after, of) is not get_field(tie.state, of)
             }
 
 
@@ -90,7 +90,7 @@ class Follower:
     """The proof system's state while it follows a run. `tables` has its functions by name, `dests` the sent messages in
     order, and `before` the process states before the current step."""
 
-    def __init__(self, tie: Stepwise, system: System, run: Run) -> None:
+    def __init__(self, tie: RunMapping, system: CompiledActions, run: Run) -> None:
         self.tie, self.system, self.run = tie, system, run
         self.tables: dict[str, dict[Any, Any]] = {name: dict(values) for name, values in tie.starts.items()}
         self.dests: dict[Id, frozenset[int]] = {}
@@ -105,7 +105,7 @@ class Follower:
             "before": lambda m, n: m[0] == n[0] and m[1] < n[1],
         }
         ranges = {name: function.range().name() for name, (_, function) in self.system.functions.items()}
-        ranges |= {name: ranges.get(of, "Bool") for name, of in BEFORE.items()}
+        ranges |= {name: ranges.get(of, "Bool") for name, of in SEND_SNAPSHOTS.items()}
         fixed = {name: "Message" if "latest" in name or "above" in name else "Bool" for name in self._fixed_names()}
         tables = {name: self._table(name, DEFAULTS[sort]) for name, sort in (fixed | ranges).items()}
         given = {name: self._with(value) for name, value in self.tie.given.items()}
@@ -155,7 +155,7 @@ class Follower:
         i, M = args[0], args[-1]
         if name in self.tie.sends:
             self.dests[M] = dests or frozenset()
-            for function, of in BEFORE.items():
+            for function, of in SEND_SNAPSHOTS.items():
                 own = {at[1:]: value for at, value in self.tables.get(of, {}).items() if at[0] == i}
                 new = {(*at, M) if function == "hb" else (M, *at): value for at, value in own.items()}
                 self.tables.setdefault(function, {}).update(new)
@@ -205,14 +205,14 @@ class Follower:
         return lambda *args: value(self, *args)
 
 
-def first_difference(tie: Stepwise, bounds: Bounds, runs: int, steps: Steps = ALL_STEPS) -> tuple[str | None, int]:
+def first_difference(tie: RunMapping, bounds: Bounds, runs: int, steps: Steps = ALL_STEPS) -> tuple[str | None, int]:
     """Return the first difference in random runs (or None), and the number of actions compared."""
-    system, chance, compared = System(tie, steps), random.Random(0), 0
+    system, chance, compared = CompiledActions(tie, steps), random.Random(0), 0
     calls = ModelCalls(load_model(tie.model, tie.readings), bounds)
     for _ in range(runs):
         run = Run(calls, bounds)
         follower = Follower(tie, system, run)
-        for _ in range(LONGEST):
+        for _ in range(MAX_STEPS):
             if not (events := run.enabled()):
                 break
             follower.before = run.states
@@ -226,10 +226,10 @@ def first_difference(tie: Stepwise, bounds: Bounds, runs: int, steps: Steps = AL
     return None, compared
 
 
-def direct(tie: Stepwise, send: Callable[..., Action], receive: Callable[..., Action]) -> Stepwise:
+def with_direct_actions(tie: RunMapping, send: Callable[..., Action], receive: Callable[..., Action]) -> RunMapping:
     """Complete a mapping for a model whose steps are single actions: (state, process, message, steps) -> action."""
 
-    def meaning(follower: Follower, taken: StepTaken) -> Iterable[Taken]:
+    def meaning(follower: Follower, taken: StepTaken) -> Iterable[ActionCall]:
         assert taken.message
         yield "send" if isinstance(taken.event, SendEvent) else "receive", (taken.event.process, taken.message[:2])
 

@@ -11,10 +11,10 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.engine import explore, whole_states
+from precede.checker.engine import explore, iter_full_states
 from precede.checker.loading import load_model
 from precede.checker.result import Result
-from precede.checker.tlc import StateSets, TlcResult, compare_states, run_tlc
+from precede.checker.tlc import StateSetComparison, TlcResult, compare_states, run_tlc
 
 needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
 
@@ -46,7 +46,7 @@ def counts(result: TlcResult | Result) -> tuple[str, int | None, int | None, int
 
 def state_sets(
     model: str, bounds: Bounds, readings: str = "", properties: tuple[str, ...] = (), ours: str | None = None
-) -> tuple[TlcResult, StateSets]:
+) -> tuple[TlcResult, StateSetComparison]:
     """Compare TLC's states under `readings` with the engine's under `ours` (by default the same readings)."""
     calls = calls_of(model, readings, bounds)
     other = calls_of(model, readings if ours is None else ours, bounds)
@@ -54,4 +54,4 @@ def state_sets(
         dump = Path(folder) / "states.dump"
         result = run_tlc(model, calls.loaded.readings, bounds, properties, dump=dump)
         assert result.verdict == "holds", "TLC writes all its states only where it finds no violation"
-        return result, compare_states(model, whole_states(other, bounds), dump, bounds.channel)
+        return result, compare_states(model, iter_full_states(other, bounds), dump, bounds.channel)

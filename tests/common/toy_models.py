@@ -9,11 +9,11 @@ from typing import Any, ClassVar, NamedTuple
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.event_text import kind_of
+from precede.checker.event_text import event_kind
 from precede.checker.loading import LoadedModel
-from precede.checker.result import Event, SendEvent, Witness
+from precede.checker.result import Counterexample, Event, SendEvent
 from precede.checker.run import Run
-from precede.checker.trace import Trace, record
+from precede.checker.trace import Trace, record_trace
 from precede.models import Joint, Message, Model, Packet, Signal, Step, parameter
 
 
@@ -28,11 +28,11 @@ def send(process: int, *dests: int) -> SendEvent:
 
 
 def trace_of(
-    model: Model, *events: Event, property: str | None = None, witness: Witness | None = None, **bounds: Any
+    model: Model, *events: Event, property: str | None = None, witness: Counterexample | None = None, **bounds: Any
 ) -> Trace:
     """Record the trace of a toy model that takes `events`."""
     calls = calls_of_toy(model, **bounds)
-    return record(calls, calls.bounds, events, property=property, witness=witness)
+    return record_trace(calls, calls.bounds, events, property=property, witness=witness)
 
 
 def random_trace(model: Model, seed: int, steps: int = 20, **bounds: Any) -> Trace:
@@ -40,10 +40,10 @@ def random_trace(model: Model, seed: int, steps: int = 20, **bounds: Any) -> Tra
     calls = calls_of_toy(model, **bounds)
     run, choose, schedule = Run(calls, calls.bounds), random.Random(seed), []
     while len(schedule) < steps and (events := run.enabled()):
-        kind = choose.choice(sorted({kind_of(event) for event in events}))
-        schedule.append(choose.choice([event for event in events if kind_of(event) == kind]))
+        kind = choose.choice(sorted({event_kind(event) for event in events}))
+        schedule.append(choose.choice([event for event in events if event_kind(event) == kind]))
         run.apply(schedule[-1])
-    return record(calls, calls.bounds, tuple(schedule))
+    return record_trace(calls, calls.bounds, tuple(schedule))
 
 
 class Anywhere(Model):

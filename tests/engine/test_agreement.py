@@ -6,21 +6,21 @@ import pytest
 
 from precede.checker.bounds import CHANNELS, Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.engine import all_states, explore
+from precede.checker.engine import explore, iter_states
 from precede.checker.loading import load_model
 from precede.checker.result import Result
 from precede.checker.run import Run
-from reference_explorer import Found, ReferenceExplorer, plain
-from slow_cases import quick
+from reference_explorer import ReferenceExplorer, StateGraph, to_direct_state
+from slow_cases import sweep_except
 
-QUEUES = tuple(channel for channel in CHANNELS if channel != "rendezvous")
-EVERYTHING = ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality")
+ASYNCHRONOUS_CHANNELS = tuple(channel for channel in CHANNELS if channel != "rendezvous")
+ALL_PROPERTIES = ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality")
 
 
-def compare(calls: ModelCalls, result: Result, found: Found) -> None:
+def assert_agreement(calls: ModelCalls, result: Result, found: StateGraph) -> None:
     bounds = calls.bounds
-    states = set(map(plain, found.states))
-    assert set(all_states(calls, bounds)) == states
+    states = set(map(to_direct_state, found.states))
+    assert set(iter_states(calls, bounds)) == states
     assert len(states) == len(found.states)
     if result.complete:
         assert (result.distinct_states, result.transitions) == (len(found.states), found.transitions)
@@ -42,18 +42,20 @@ def compare(calls: ModelCalls, result: Result, found: Found) -> None:
 
 
 BROKEN = [("rst", "RST-2b"), ("ks", "KS-10b"), ("jang", "J-2c"), ("jang", "J-3a")]
-IN_CHANNELS = [(*broken, channel) for broken in BROKEN for channel in QUEUES]
+BROKEN_BY_CHANNEL = [(*broken, channel) for broken in BROKEN for channel in ASYNCHRONOUS_CHANNELS]
 QUICK = [("rst", "RST-2b", "fifo-arrival")]
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize(("model", "reading", "channel"), quick(IN_CHANNELS, QUICK))
+@pytest.mark.parametrize(("model", "reading", "channel"), sweep_except(BROKEN_BY_CHANNEL, QUICK))
 def test_the_engine_agrees_with_the_reference_explorer_on_broken_readings(
     model: str, reading: str, channel: str
 ) -> None:
     bounds = Bounds(processes=3, sends=3, channel=channel)
     calls = ModelCalls(load_model(model, [reading]), bounds)
-    compare(calls, explore(calls, bounds, EVERYTHING), ReferenceExplorer(calls.loaded.model, calls.bounds).explore())
+    assert_agreement(
+        calls, explore(calls, bounds, ALL_PROPERTIES), ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
+    )
 
 
 @pytest.mark.sweep("RST-3d-network", "RST-3b-network", "RST-3b-at-send", "RST-3c-network", "RST-3d-at-send")
@@ -64,4 +66,6 @@ def test_the_engine_agrees_with_the_reference_explorer_on_self_addressed_message
 ) -> None:
     bounds = Bounds(processes=2, sends=3, self_addressed=self_addressed)
     calls = ModelCalls(load_model("rst", [reading]), bounds)
-    compare(calls, explore(calls, bounds, EVERYTHING), ReferenceExplorer(calls.loaded.model, calls.bounds).explore())
+    assert_agreement(
+        calls, explore(calls, bounds, ALL_PROPERTIES), ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
+    )

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from precede.checker.building.occasions import ANSWERS, COMMANDS, SCRIPT, lines_of_log
+from precede.checker.building.occasions import COMMANDS, NORMAL_EXIT_CODES, SAMPLE_SCENARIO, format_sample_log
 
 pytestmark = pytest.mark.sweep
 
@@ -33,8 +33,8 @@ print(json.dumps({"codes": codes, "loaded": len(building.used(0))}))
 def run_jobs(lines, folder, **environment):
     """Return the number of kernels that the native loader has loaded, and the JSON result of each command."""
     folder.mkdir()
-    (folder / "script").write_text(SCRIPT)
-    (folder / "log").write_text("".join(lines_of_log()))
+    (folder / "script").write_text(SAMPLE_SCENARIO)
+    (folder / "log").write_text("".join(format_sample_log()))
     done = subprocess.run(
         [sys.executable, "-c", PROGRAM, *lines],
         cwd=folder,
@@ -44,7 +44,7 @@ def run_jobs(lines, folder, **environment):
     )
     assert done.returncode == 0, done.stderr
     summary = json.loads(done.stdout.splitlines()[-1])
-    assert set(summary["codes"]) <= set(ANSWERS), done.stderr
+    assert set(summary["codes"]) <= set(NORMAL_EXIT_CODES), done.stderr
     results = {
         line: (code, json.loads((folder / f"{number}.json").read_text(), object_hook=without_measurements))
         for number, (line, code) in enumerate(zip(lines, summary["codes"], strict=True))

@@ -50,7 +50,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def test_a_kernel_computes_what_the_function_does_compiled_and_from_its_file(folder: Path) -> None:
+def test_fresh_and_cached_kernels_match_the_python_function(folder: Path) -> None:
     cases = [(0, False), (-7, True), (np.int32(-3), True), (np.uint64(2), np.bool_(False))]
     expected = [total(*arguments(*case)) for case in cases]
     assert expected[:2] == [998, -991]
@@ -72,7 +72,7 @@ def test_a_kernel_sees_arrays_that_were_enlarged_in_place(folder: Path) -> None:
     assert done(bundle) == (1000, True)
 
 
-def test_arguments_in_another_order_are_another_kind(folder: Path) -> None:
+def test_differently_nested_arguments_have_different_signatures(folder: Path) -> None:
     """Both argument lists flatten to the same arrays, in tuples of the same classes."""
 
     def difference(first, second):
@@ -81,7 +81,7 @@ def test_arguments_in_another_order_are_another_kind(folder: Path) -> None:
     done = compiled.kernel(difference)
     one, two = np.array([1]), np.array([2])
     assert (done(one, two), done(two, one)) == (-1, 1)
-    assert native.taken_apart(((one,), two))[0] != native.taken_apart((two, (one,)))[0]
+    assert native.marshal_arguments(((one,), two))[0] != native.marshal_arguments((two, (one,)))[0]
 
 
 def test_two_classes_of_the_same_name_are_told_apart(folder: Path) -> None:
@@ -102,9 +102,9 @@ def test_a_damaged_file_is_compiled_anew(folder: Path) -> None:
     whole = file.read_bytes()
     for damaged in (b"", whole[:-20], whole[:-1] + b"x", b"[]\n" + whole):
         file.write_bytes(damaged)
-        assert native.load(file) is None
+        assert native.load_kernel(file) is None
         assert compiled.kernel(total)(*arguments()) == 998
-        assert native.load(file) is not None
+        assert native.load_kernel(file) is not None
 
 
 def test_without_a_folder_kernels_are_compiled_for_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -112,7 +112,7 @@ def test_without_a_folder_kernels_are_compiled_for_the_run(monkeypatch: pytest.M
     assert compiled.kernel(total)(*arguments()) == 998
 
 
-def test_what_no_kernel_can_take_or_be_is_refused(folder: Path) -> None:
+def test_unsupported_arguments_results_and_functions_are_refused(folder: Path) -> None:
     def first(values):
         return values[0]
 
@@ -137,7 +137,7 @@ def test_what_no_kernel_can_take_or_be_is_refused(folder: Path) -> None:
         compiled.kernel(checked)(np.array([-1]))
 
 
-def test_a_kernel_sees_all_elements_of_an_array_in_one_row(folder: Path) -> None:
+def test_a_kernel_can_write_through_a_flat_view_of_an_array(folder: Path) -> None:
     values = np.arange(12).reshape(2, 3, 2)
     compiled.kernel(negate_second)(values)
     assert values.tolist() == [[[0, 1], [2, 3], [4, 5]], [[-6, -7], [-8, -9], [-10, -11]]]
@@ -149,21 +149,21 @@ def negate_second(values):
         row[x] = -row[x]
 
 
-def test_a_kernel_takes_and_returns_numbers_that_are_not_whole(folder: Path) -> None:
+def test_a_kernel_takes_and_returns_floats(folder: Path) -> None:
     def scaled(pair, factor):
         return pair[0][1] * factor, pair[1]
 
     assert compiled.kernel(scaled)((np.array([0.5, 1.25]), -0.1), 2.5) == (3.125, -0.1)
 
 
-size = native.Choice("size", ("factor",))
+size = native.KernelDispatch("size", ("factor",))
 
 
 def tenfold(bundle):
     return size(bundle, 10)
 
 
-def test_a_choice_is_the_function_of_the_class_of_its_first_argument(folder: Path) -> None:
+def test_dispatch_selects_a_kernel_by_the_class_of_the_first_argument(folder: Path) -> None:
     size.functions = {
         Inner: compiled.kernel(lambda bundle, factor: len(bundle.rows) * factor),
         Outer: compiled.kernel(lambda bundle, factor: len(bundle.flags) * factor),
@@ -173,7 +173,7 @@ def test_a_choice_is_the_function_of_the_class_of_its_first_argument(folder: Pat
     assert (done(outer), done(outer.inner)) == (20, 30)
 
 
-def test_arrays_of_another_kind_get_code_of_their_own(folder: Path) -> None:
+def test_each_dtype_gets_its_own_native_code(folder: Path) -> None:
     def last(values):
         return values[len(values) - 1]
 
@@ -184,7 +184,7 @@ def test_arrays_of_another_kind_get_code_of_their_own(folder: Path) -> None:
     assert done(np.array([True, False])) is False
 
 
-def test_a_compiler_that_is_switched_off_is_named(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_disabled_jit_is_reported(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("numba.core.config.DISABLE_JIT", 1)
     with pytest.raises(EnvironmentProblem, match="NUMBA_DISABLE_JIT switches the compiler off"):
         compiled.kernel(total)(*arguments())

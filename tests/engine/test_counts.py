@@ -13,7 +13,7 @@ from precede.checker.result import Result
 MODELS = ("rst", "ks", "jang")
 
 
-def explored(model: str, bounds: Bounds, *readings: str) -> Result:
+def check_claims(model: str, bounds: Bounds, *readings: str) -> Result:
     calls = ModelCalls(load_model(model, readings), bounds)
     return explore(calls, bounds, calls.model.claims)
 
@@ -35,7 +35,7 @@ def explored(model: str, bounds: Bounds, *readings: str) -> Result:
 def test_every_claim_holds_and_the_counts_are_known(
     model: str, bounds: Bounds, states: int, transitions: int, local_states: int, packets: int
 ) -> None:
-    result = explored(model, bounds)
+    result = check_claims(model, bounds)
     assert (result.verdict, result.complete) == ("holds", True)
     assert (result.distinct_states, result.transitions) == (states, transitions)
     assert (result.local_states, result.packets) == (local_states, packets)
@@ -55,7 +55,7 @@ def test_every_claim_holds_and_the_counts_are_known(
 def test_every_claim_holds_at_the_largest_bounds(
     model: str, channel: str, bounds: dict[str, object], states: int, transitions: int
 ) -> None:
-    result = explored(model, Bounds(**bounds, channel=channel))  # type: ignore[arg-type]
+    result = check_claims(model, Bounds(**bounds, channel=channel))  # type: ignore[arg-type]
     assert (result.verdict, result.distinct_states, result.transitions) == ("holds", states, transitions)
 
 
@@ -78,13 +78,13 @@ def test_every_claim_holds_at_the_largest_bounds(
 def test_a_broken_reading_is_found_with_a_shortest_run(
     model: str, reading: str, sends: int, violated: dict[str, int]
 ) -> None:
-    result = explored(model, Bounds(processes=3, sends=sends), reading)
+    result = check_claims(model, Bounds(processes=3, sends=sends), reading)
     assert {p.name: p.trace_length for p in result.properties if p.witness} == violated
 
 
 @pytest.mark.sweep
-def test_deleting_in_place_in_r5_of_jang_leaves_redundant_information_only_from_five_multicasts_on() -> None:
-    assert explored("jang", Bounds(processes=3, sends=4), "J-3a").verdict == "holds"
+def test_in_place_deletion_in_jang_r5_violates_minimality_from_five_sends_on() -> None:
+    assert check_claims("jang", Bounds(processes=3, sends=4), "J-3a").verdict == "holds"
     calls = ModelCalls(load_model("jang", ["J-3a"]), Bounds(processes=3, sends=5))
     result = explore(calls, calls.bounds, ("Minimality",))
     (minimality,) = result.properties

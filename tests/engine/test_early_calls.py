@@ -8,7 +8,7 @@ from precede import check
 from precede.checker.engine import breadth_first, early_calls, search, second_process, two_threads
 from two_processors import allow_second_process
 
-QUESTIONS = {
+PROBLEMS = {
     "rst": {"sends": 3},
     "bss": {"sends": 3, "dests": "multicast"},
     "ks": {"sends": 2, "crash": 1, "restart": 1, "property": ["CausalOrder", "Integrity"]},
@@ -16,30 +16,30 @@ QUESTIONS = {
 }
 
 
-def answer(model: str) -> tuple[dict[str, object], str]:
-    result = check(model, engine="states", **QUESTIONS[model])
+def run_check(model: str) -> tuple[dict[str, object], str]:
+    result = check(model, engine="states", **PROBLEMS[model])
     return result.json | {"seconds": 0, "peak_memory_bytes": 0}, str(result.trace and result.trace.steps)
 
 
-@pytest.mark.parametrize("model", QUESTIONS)
+@pytest.mark.parametrize("model", PROBLEMS)
 def test_early_calls_change_no_count_and_no_counterexample(model: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(search, "BLOCK", 100)
-    monkeypatch.setattr(two_threads, "FEW", 10)
+    monkeypatch.setattr(search, "BLOCK_SIZE", 100)
+    monkeypatch.setattr(two_threads, "MIN_PARALLEL_STATES", 10)
     with monkeypatch.context() as patch:
-        patch.setattr(breadth_first, "suits_early_calls", lambda *_: False)
-        alone = answer(model)
+        patch.setattr(breadth_first, "should_prefetch_calls", lambda *_: False)
+        alone = run_check(model)
 
     batches = []
-    begin = second_process.Helper.begin
+    begin = second_process.WorkerProcess.begin
 
-    def noting(self: second_process.Helper, turn: second_process.Turn) -> None:
+    def noting(self: second_process.WorkerProcess, turn: second_process.CallBatch) -> None:
         batches.append(turn)
         begin(self, turn)
 
     allow_second_process(monkeypatch)
-    monkeypatch.setattr(second_process.Helper, "begin", noting)
-    monkeypatch.setattr(second_process, "MANY", 30)
-    monkeypatch.setattr(second_process, "BLOCK", 4)
-    monkeypatch.setattr(early_calls, "BATCH", 40)
-    assert answer(model) == alone
+    monkeypatch.setattr(second_process.WorkerProcess, "begin", noting)
+    monkeypatch.setattr(second_process, "MIN_FORK_BATCH", 30)
+    monkeypatch.setattr(second_process, "BLOCK_SIZE", 4)
+    monkeypatch.setattr(early_calls, "PREFETCH_BATCH_SIZE", 40)
+    assert run_check(model) == alone
     assert len(batches) > 1

@@ -18,13 +18,13 @@ from precede.checker.calls import ModelCalls
 from precede.checker.cli import run as precede
 from precede.checker.engine import Limits, explore, hash_compaction
 from precede.checker.engine.disk_rows import RowFile
-from precede.checker.engine.fingerprints import omission_probability, pairs_of
-from precede.checker.engine.hash_compaction import CYCLES
-from precede.checker.engine.renaming_hashes import name_rows
+from precede.checker.engine.fingerprints import count_pairs, omission_probability
+from precede.checker.engine.hash_compaction import CYCLES_NOT_SEARCHED
+from precede.checker.engine.renaming_hashes import fingerprint_states
 from precede.checker.errors import EnvironmentProblem, UsageError
 from precede.checker.loading import LoadedModel, load_model
 from precede.models import Message, Model, Packet, Signal, Step
-from state_searches import explored, facts, take_witnesses
+from state_searches import assert_counterexamples_replay, comparable_fields, explore_model
 
 
 @pytest.mark.parametrize(
@@ -42,48 +42,50 @@ from state_searches import explored, facts, take_witnesses
     ],
     ids=str,
 )
-def test_verdicts_counts_and_lengths_are_those_of_whole_states(
+def test_verdicts_counts_and_lengths_match_the_exact_search(
     model: str, bounds: Bounds, readings: tuple[str, ...]
 ) -> None:
-    exact = explored(model, bounds, "rows", *readings)
-    compact = explored(model, bounds, "fingerprints", *readings)
-    assert facts(compact) == facts(exact)
+    exact = explore_model(model, bounds, "rows", *readings)
+    compact = explore_model(model, bounds, "fingerprints", *readings)
+    assert comparable_fields(compact) == comparable_fields(exact)
     assert exact.omission_probability is None and compact.omission_probability is not None
     assert 0 < compact.omission_probability < 1e-6
-    take_witnesses(compact)
+    assert_counterexamples_replay(compact)
 
 
 @pytest.mark.parametrize("model", ["serialised-broadcast", "psync-requests", "ks-lookahead"])
 def test_delivery_is_left_open_where_there_may_be_cycles(model: str) -> None:
     bounds = Bounds(processes=3, sends=2, dests="broadcast")
-    exact, compact = (explored(model, bounds, keep) for keep in ("rows", "fingerprints"))
+    exact, compact = (explore_model(model, bounds, keep) for keep in ("rows", "fingerprints"))
     left = {p.name: p.verdict for p in compact.properties}
     assert left.pop("Delivery") == "incomplete"
     assert left == {p.name: p.verdict for p in exact.properties if p.name != "Delivery"}
-    assert (compact.complete, compact.stopped) == (False, CYCLES)
+    assert (compact.complete, compact.stopped) == (False, CYCLES_NOT_SEARCHED)
     assert (compact.distinct_states, compact.transitions) == (exact.distinct_states, exact.transitions)
 
 
-def test_a_state_whose_fingerprint_is_that_of_another_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_fingerprint_collision_omits_a_state(monkeypatch: pytest.MonkeyPatch) -> None:
     def name_few(rows: Any, count: int, head: int, hashes: Any, orbits: Any) -> None:
-        name_rows(rows, count, head, hashes, orbits)
+        fingerprint_states(rows, count, head, hashes, orbits)
         hashes[:count] >>= np.uint64(52)
         hashes[:count] += np.uint64(1)
 
     bounds = Bounds(processes=3, sends=3)
-    exact = explored("rst", bounds, "fingerprints")
-    monkeypatch.setattr(hash_compaction, "name_rows", name_few)
+    exact = explore_model("rst", bounds, "fingerprints")
+    monkeypatch.setattr(hash_compaction, "fingerprint_states", name_few)
     assert exact.distinct_states == 8_757
-    assert (explored("rst", bounds, "fingerprints").distinct_states or 0) < 8_757
+    assert (explore_model("rst", bounds, "fingerprints").distinct_states or 0) < 8_757
 
 
-def test_the_probability_is_that_of_a_birthday() -> None:
-    assert pairs_of(3) == 3
-    assert omission_probability(pairs_of(2**32)) == pytest.approx(0.5)
+def test_the_omission_probability_follows_the_birthday_bound() -> None:
+    assert count_pairs(3) == 3
+    assert omission_probability(count_pairs(2**32)) == pytest.approx(0.5)
     assert omission_probability(2**70) == 1.0
-    exact = explored("rst", Bounds(processes=3, sends=2), "fingerprints")
+    exact = explore_model("rst", Bounds(processes=3, sends=2), "fingerprints")
     assert exact.omission_probability is not None
-    assert exact.omission_probability < pairs_of(484) / 2**64  # only states of one level can be mistaken for each other
+    assert (
+        exact.omission_probability < count_pairs(484) / 2**64
+    )  # only states of one level can be mistaken for each other
 
 
 @dataclass(frozen=True)
@@ -106,14 +108,14 @@ class Floods(Model):
         return Step(state)
 
 
-def test_rows_may_get_longer() -> None:
+def test_state_vectors_may_grow_during_the_search() -> None:
     bounds = Bounds(processes=2, sends=2)
     calls = ModelCalls(LoadedModel("floods", Floods(), {}, True), bounds)
     exact, compact = (explore(calls, bounds, ("CausalOrder", "Delivery"), keep=k) for k in ("rows", "fingerprints"))
-    assert facts(compact) == facts(exact)
+    assert comparable_fields(compact) == comparable_fields(exact)
 
 
-def test_rows_of_different_lengths_come_back_from_their_file() -> None:
+def test_state_vectors_of_different_lengths_are_read_back_padded() -> None:
     file = RowFile()
     assert file.read(0, 0, 3).shape == (0, 3)
     file.append(np.arange(6).reshape(3, 2))

@@ -14,8 +14,8 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.engine import second_process
-from precede.checker.engine.model_answers import ModelAnswers
-from precede.checker.engine.shared_blocks import Sharing
+from precede.checker.engine.model_answers import ResultStore
+from precede.checker.engine.shared_blocks import BlockQueue
 from precede.checker.errors import ModelError
 from precede.checker.histories import explore_histories
 from precede.checker.loading import LoadedModel, load_model
@@ -26,29 +26,31 @@ from two_processors import allow_second_process
 PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity")
 
 
-def found(model: str, many: int, monkeypatch: pytest.MonkeyPatch) -> tuple[dict[str, object], list[object], list[int]]:
+def run_check(
+    model: str, many: int, monkeypatch: pytest.MonkeyPatch
+) -> tuple[dict[str, object], list[object], list[int]]:
     """Return the result, the model states in order of discovery, and the size of each batch for the worker."""
     bounds = Bounds(3, 3)
     calls = ModelCalls(load_model(model), bounds)
     turns: list[int] = []
-    begin = second_process.Helper.begin
+    begin = second_process.WorkerProcess.begin
 
     def counting(self, turn):
-        turns.append(len(turn.questions))
+        turns.append(len(turn.requests))
         begin(self, turn)
 
     states = []
-    number_of_state = ModelAnswers.number_of_state
+    number_of_state = ResultStore.intern_state
 
     def noting(self, state):
         states.append(state)
         return number_of_state(self, state)
 
     with monkeypatch.context() as patch:
-        patch.setattr(second_process, "MANY", many)
-        patch.setattr(second_process, "BLOCK", 3)
-        patch.setattr(second_process.Helper, "begin", counting)
-        patch.setattr(ModelAnswers, "number_of_state", noting)
+        patch.setattr(second_process, "MIN_FORK_BATCH", many)
+        patch.setattr(second_process, "BLOCK_SIZE", 3)
+        patch.setattr(second_process.WorkerProcess, "begin", counting)
+        patch.setattr(ResultStore, "intern_state", noting)
         allow_second_process(patch)
         result = explore_histories(calls, bounds, PROPERTIES).as_json()
     for name in ("seconds", "peak_memory_bytes", "notes"):
@@ -56,13 +58,13 @@ def found(model: str, many: int, monkeypatch: pytest.MonkeyPatch) -> tuple[dict[
     return result, list(dict.fromkeys(states)), turns
 
 
-def all_but_two(sharing: Sharing, block: int) -> bool:
+def all_but_two(sharing: BlockQueue, block: int) -> bool:
     """Take all blocks but the last two, whatever the other process has taken."""
     return block < sharing.all_blocks - 2  # type: ignore[attr-defined]
 
 
-WAYS = {
-    "as it comes": (Sharing.take_first, Sharing.take_last),
+WORK_SPLITS = {
+    "as it comes": (BlockQueue.take_first, BlockQueue.take_last),
     "all is done here": (lambda *_: True, lambda *_: False),
     "all is done there": (lambda *_: False, lambda *_: True),
     "all is done twice": (lambda *_: True, lambda *_: True),
@@ -91,40 +93,40 @@ WAYS = {
     "rst-nobody begins",
     "rst-some is done twice",
 )
-@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("way", WORK_SPLITS)
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 def test_counts_labels_and_the_numbers_of_states_are_the_same(
     model: str, way: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    alone, alone_states, none = found(model, 1 << 60, monkeypatch)
-    begin = Sharing.begin
+    alone, alone_states, none = run_check(model, 1 << 60, monkeypatch)
+    begin = BlockQueue.begin
 
     def noting(self, blocks):
         self.all_blocks = blocks
         begin(self, blocks)
 
-    take_first, take_last = WAYS[way]
-    monkeypatch.setattr(Sharing, "begin", noting)
-    monkeypatch.setattr(Sharing, "take_first", take_first)
-    monkeypatch.setattr(Sharing, "take_last", take_last)
-    helped, helped_states, turns = found(model, 8, monkeypatch)
+    take_first, take_last = WORK_SPLITS[way]
+    monkeypatch.setattr(BlockQueue, "begin", noting)
+    monkeypatch.setattr(BlockQueue, "take_first", take_first)
+    monkeypatch.setattr(BlockQueue, "take_last", take_last)
+    helped, helped_states, turns = run_check(model, 8, monkeypatch)
     assert not none and len(turns) > 3 and sum(turns) > 100
     assert helped == alone
     assert helped_states == alone_states
 
 
-def test_two_that_share_meet_in_the_middle() -> None:
-    sharing = Sharing()
+def test_the_two_ends_of_the_block_queue_meet_in_the_middle() -> None:
+    sharing = BlockQueue()
     for blocks in (5, 2):
         sharing.begin(blocks)
         assert sharing.take_first(0) and sharing.take_last(blocks - 1)
         assert [sharing.take_first(1), sharing.take_last(1)] == [blocks > 2, False]
 
 
-def test_what_is_done_meanwhile_is_done_once_and_before_this_process_asks(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_overlapped_task_runs_once_before_the_main_process_calls(monkeypatch: pytest.MonkeyPatch) -> None:
     allow_second_process(monkeypatch)
     calls = ModelCalls(load_model("rst"), Bounds(3, 3))
-    model = ModelAnswers(calls, Bounds(3, 3), [], 1, judge_facts=False)
+    model = ResultStore(calls, Bounds(3, 3), [], 1, judge_facts=False)
     done: list[str] = []
 
     def ask(number: int) -> tuple[Step, ...]:
@@ -132,10 +134,10 @@ def test_what_is_done_meanwhile_is_done_once_and_before_this_process_asks(monkey
         return (Step(number, ()),)
 
     for many in (1, 1 << 60):
-        monkeypatch.setattr(second_process, "MANY", many)
-        monkeypatch.setattr(second_process.Helper, "begin", lambda self, turn: self.sharing.begin(1))
-        monkeypatch.setattr(second_process.Helper, "end", lambda self: None)
-        asked = second_process.Helping(model, (ask,)).ask_all(
+        monkeypatch.setattr(second_process, "MIN_FORK_BATCH", many)
+        monkeypatch.setattr(second_process.WorkerProcess, "begin", lambda self, turn: self.block_queue.begin(1))
+        monkeypatch.setattr(second_process.WorkerProcess, "end", lambda self: None)
+        asked = second_process.ParallelCaller(model, (ask,)).call_all(
             0, np.array([[7]]), lambda: False, lambda: done.append("meanwhile")
         )
         assert asked == [int(model.answers.size[0])]
@@ -144,7 +146,7 @@ def test_what_is_done_meanwhile_is_done_once_and_before_this_process_asks(monkey
         model.flush()
 
 
-def test_one_helper_takes_all_turns_and_ends_with_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_one_worker_serves_all_batches_and_ends_with_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
     started: list[int] = []
     fork = os.fork
 
@@ -155,7 +157,7 @@ def test_one_helper_takes_all_turns_and_ends_with_the_search(monkeypatch: pytest
         return process
 
     monkeypatch.setattr(os, "fork", noting)
-    _, _, turns = found("rst", 8, monkeypatch)
+    _, _, turns = run_check("rst", 8, monkeypatch)
     gc.collect()
     assert len(started) == 1 < len(turns)
     with pytest.raises(ChildProcessError):
@@ -163,24 +165,24 @@ def test_one_helper_takes_all_turns_and_ends_with_the_search(monkeypatch: pytest
 
 
 @pytest.mark.parametrize("turn", [0, pytest.param(2, marks=pytest.mark.sweep)])
-def test_a_helper_that_is_killed_changes_nothing(turn: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    begin, end = second_process.Helper.begin, second_process.Helper.end
+def test_a_killed_worker_does_not_change_the_result(turn: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    begin, end = second_process.WorkerProcess.begin, second_process.WorkerProcess.end
     turns = 0
 
     def killing(self, told):
         nonlocal turns
         if turns == turn:
-            process = self.dismiss.peek()[2][1]
+            process = self.stop.peek()[2][1]
             os.kill(process, 9)
             os.waitid(os.P_PID, process, os.WEXITED | os.WNOWAIT)
         turns += 1
         begin(self, told)
 
-    alone, alone_states, _ = found("ks", 1 << 60, monkeypatch)
-    monkeypatch.setattr(second_process.Helper, "begin", killing)
+    alone, alone_states, _ = run_check("ks", 1 << 60, monkeypatch)
+    monkeypatch.setattr(second_process.WorkerProcess, "begin", killing)
     parts = []
-    monkeypatch.setattr(second_process.Helper, "end", lambda self: parts.append(end(self)) or parts[-1])
-    helped, helped_states, _ = found("ks", 8, monkeypatch)
+    monkeypatch.setattr(second_process.WorkerProcess, "end", lambda self: parts.append(end(self)) or parts[-1])
+    helped, helped_states, _ = run_check("ks", 8, monkeypatch)
     assert helped == alone and helped_states == alone_states
     assert len(parts) > turn + 1
     assert [part is None for part in parts] == [number == turn for number in range(len(parts))]
@@ -195,19 +197,19 @@ class RaisesLate(RST):
         return super().receive(state, packet)
 
 
-def test_what_fails_in_the_helper_is_reported_here(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_model_error_in_the_worker_is_reported_by_the_main_process(monkeypatch: pytest.MonkeyPatch) -> None:
     bounds = Bounds(3, 3)
     calls = ModelCalls(LoadedModel("late", RaisesLate(), {}, True), bounds)
-    monkeypatch.setattr(second_process, "MANY", 8)
-    monkeypatch.setattr(second_process, "BLOCK", 3)
+    monkeypatch.setattr(second_process, "MIN_FORK_BATCH", 8)
+    monkeypatch.setattr(second_process, "BLOCK_SIZE", 3)
     allow_second_process(monkeypatch)
     with pytest.raises(ModelError, match="three is too many"):
         explore_histories(calls, bounds, ("CausalOrder",))
 
 
-def test_a_model_of_the_user_gets_no_helper(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_user_model_gets_no_worker(monkeypatch: pytest.MonkeyPatch) -> None:
     bounds = Bounds(3, 3)
     calls = ModelCalls(LoadedModel("own", RST(), {}, False), bounds)
-    monkeypatch.setattr(second_process, "MANY", 1)
-    monkeypatch.setattr(second_process, "Helper", None)
+    monkeypatch.setattr(second_process, "MIN_FORK_BATCH", 1)
+    monkeypatch.setattr(second_process, "WorkerProcess", None)
     assert explore_histories(calls, bounds, ("CausalOrder",)).verdict == "holds"

@@ -23,7 +23,7 @@ from precede.checker.calls import ModelCalls
 from precede.checker.clock import pause_time_limit
 from precede.checker.engine import Limits, Progress, explore
 from precede.checker.engine.compiled import kernel
-from precede.checker.engine.limits import BrokenOff, Watch
+from precede.checker.engine.limits import Aborted, LimitMonitor
 from precede.checker.errors import ModelError
 from precede.checker.loading import LoadedModel, load_model
 from precede.checker.properties import UserProperty
@@ -33,14 +33,14 @@ from precede.models import Message, Model, Step
 LARGE = Bounds(processes=3, sends=7)
 
 
-def searched(search: str, limits: Limits, on_progress: Any = None, bounds: Bounds = LARGE) -> Result:
+def run_search(search: str, limits: Limits, on_progress: Any = None, bounds: Bounds = LARGE) -> Result:
     calls = ModelCalls(load_model("rst"), bounds)
     return explore(calls, bounds, ("CausalOrder", "Delivery"), search=search, limits=limits, on_progress=on_progress)
 
 
 @pytest.mark.parametrize("search", ["bfs", pytest.param("dfs", marks=pytest.mark.sweep)])
 def test_the_limit_of_states_ends_in_incomplete_with_the_counts_so_far(search: str) -> None:
-    result = searched(search, Limits(states=5000))
+    result = run_search(search, Limits(states=5000))
     assert (result.verdict, result.complete, result.exit_code) == ("incomplete", False, 3)
     assert result.stopped == "the limit of 5,000 states was reached"
     assert result.distinct_states is not None and 5000 <= result.distinct_states < 6000
@@ -49,22 +49,22 @@ def test_the_limit_of_states_ends_in_incomplete_with_the_counts_so_far(search: s
 
 @pytest.mark.parametrize("search", ["bfs", "dfs", pytest.param("random", marks=pytest.mark.sweep)])
 def test_the_time_limit_ends_in_incomplete(search: str) -> None:
-    searched(search, Limits(states=100), bounds=Bounds(processes=2, sends=1))  # compiles the kernels
-    result = searched(search, Limits(seconds=0.2))
+    run_search(search, Limits(states=100), bounds=Bounds(processes=2, sends=1))  # compiles the kernels
+    result = run_search(search, Limits(seconds=0.2))
     assert result.verdict == "incomplete"
     assert result.stopped is not None and ("time limit" in result.stopped or "walks" in result.stopped)
 
 
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
 def test_the_memory_limit_ends_in_incomplete(search: str) -> None:
-    result = searched(search, Limits(memory_bytes=1))
+    result = run_search(search, Limits(memory_bytes=1))
     assert result.verdict == "incomplete"
     assert result.stopped is not None and "memory limit" in result.stopped
 
 
 def test_an_interrupt_ends_in_incomplete_and_restores_the_handler() -> None:
     before = signal.getsignal(signal.SIGINT)
-    result = searched("bfs", Limits(), lambda progress: progress.depth == 3 and signal.raise_signal(signal.SIGINT))
+    result = run_search("bfs", Limits(), lambda progress: progress.depth == 3 and signal.raise_signal(signal.SIGINT))
     assert (result.verdict, result.stopped) == ("incomplete", "interrupted")
     assert result.distinct_states is not None and result.distinct_states > 1
     assert signal.getsignal(signal.SIGINT) is before
@@ -75,14 +75,14 @@ def test_lack_of_memory_ends_in_incomplete(monkeypatch: pytest.MonkeyPatch) -> N
         if progress.depth >= 2:
             raise MemoryError
 
-    result = searched("bfs", Limits(), exhausted)
+    result = run_search("bfs", Limits(), exhausted)
     assert (result.verdict, result.stopped) == ("incomplete", "memory is exhausted")
     assert result.distinct_states is not None and result.distinct_states > 1
 
 
-def test_progress_tells_growing_counts() -> None:
+def test_progress_reports_increasing_counts() -> None:
     seen: list[Progress] = []
-    result = searched("bfs", Limits(states=20_000), seen.append)
+    result = run_search("bfs", Limits(states=20_000), seen.append)
     assert [p.states for p in seen] == sorted(p.states for p in seen)
     assert seen[-1].states == result.distinct_states
     assert all(p.memory_bytes > 0 and p.seconds >= 0 for p in seen)
@@ -104,7 +104,7 @@ def test_the_search_ends_when_every_property_is_decided() -> None:
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("kind", ["start", pytest.param("property", marks=pytest.mark.sweep)])
-def test_what_never_answers_before_the_first_step_is_broken_off_as_well(kind: str) -> None:
+def test_a_hang_before_the_first_step_is_stopped_at_the_time_limit(kind: str) -> None:
     def forever(**values: Any) -> Any:
         while True:
             pass
@@ -192,7 +192,7 @@ class NeverAnswers(Model):
             pass
 
 
-def test_a_model_that_never_answers_is_broken_off_at_the_time_limit() -> None:
+def test_a_hanging_model_is_stopped_at_the_time_limit() -> None:
     bounds = Bounds(processes=2, sends=1)
     calls = ModelCalls(LoadedModel("never", NeverAnswers(), {}, False), bounds)
     result = explore(calls, bounds, ("CausalOrder",), limits=Limits(seconds=0.5))
@@ -200,39 +200,39 @@ def test_a_model_that_never_answers_is_broken_off_at_the_time_limit() -> None:
     assert result.stopped == "the time limit of 0.5 s was reached; the last call of the model was broken off"
 
 
-def test_what_is_no_part_of_a_search_takes_nothing_of_its_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("precede.checker.engine.limits.GRACE", 0.1)
+def test_paused_time_does_not_count_against_the_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("precede.checker.engine.limits.GRACE_SECONDS", 0.1)
     now = [0.0]
     monkeypatch.setattr("precede.checker.clock.time", SimpleNamespace(monotonic=lambda: now[0]))
     monkeypatch.setattr("precede.checker.clock._paused_seconds", [0.0])
     reasons = []
-    broken_off = pytest.raises(BrokenOff, match="the last call of the model was broken off")
-    with broken_off, Watch(Limits(seconds=0.1), None) as watch:
+    broken_off = pytest.raises(Aborted, match="the last call of the model was broken off")
+    with broken_off, LimitMonitor(Limits(seconds=0.1), None) as watch:
         with pause_time_limit("the compilation of a kernel"):
             now[0] += 1
             signal.raise_signal(signal.SIGALRM)
             reasons.append(watch.reason)
-        assert watch.seconds == 0 and not watch.interrupted()
+        assert watch.seconds == 0 and not watch.is_interrupted()
         now[0] += 1
         time.sleep(60)
     assert (reasons, watch.reason) == ([None], "the time limit of 0.1 s was reached")
 
 
-def test_a_second_interrupt_says_what_it_broke_off() -> None:
-    with Watch(Limits(), None):
+def test_a_second_interrupt_names_the_aborted_activity() -> None:
+    with LimitMonitor(Limits(), None):
         signal.raise_signal(signal.SIGINT)
         with (
             pause_time_limit("the compilation of a kernel"),
-            pytest.raises(BrokenOff, match="of a kernel was broken off"),
+            pytest.raises(Aborted, match="of a kernel was broken off"),
         ):
             signal.raise_signal(signal.SIGINT)
 
 
-def test_kernels_are_compiled_as_what_is_no_call(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_kernel_compilation_pauses_the_time_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def compiled_now(*_: Any) -> None:
-        raise BrokenOff
+        raise Aborted
 
     monkeypatch.setattr("precede.checker.engine.compiled.CACHE", tmp_path)
     monkeypatch.setattr("precede.checker.engine.compiler.compiled", compiled_now)
-    with pytest.raises(BrokenOff, match="the compilation of a kernel was broken off"):
+    with pytest.raises(Aborted, match="the compilation of a kernel was broken off"):
         kernel(lambda number: number)(1)

@@ -16,23 +16,23 @@ from typing import Any
 import pytest
 
 from precede import checker
-from precede.checker.building.__main__ import AGAIN
+from precede.checker.building.__main__ import STALE_MESSAGE
 from precede.checker.engine import compiled, compiler, native, origins, packaged
-from precede.checker.engine.ahead import arguments_of
+from precede.checker.engine.ahead import build_example_arguments
 
-FILES = sorted(Path(checker.__file__).parent.rglob(packaged.FILE))
+FILES = sorted(Path(checker.__file__).parent.rglob(packaged.KERNELS_FILE))
 
-ONLY_ON_ITS_PROCESSOR = pytest.mark.skipif(not packaged.fits(), reason="they are for x86-64 and Linux")
+ONLY_ON_X86_64_LINUX = pytest.mark.skipif(not packaged.is_supported_platform(), reason="they are for x86-64 and Linux")
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: str(file.parent.name))
-def test_the_kernels_of_the_package_are_those_of_its_sources(file: Path) -> None:
-    kernels = packaged.packaged(file.parent)
+def test_the_prebuilt_kernels_match_their_sources(file: Path) -> None:
+    kernels = packaged.read_prebuilt(file.parent)
     assert kernels
     for name, kernel in kernels.items():
         module, _, function = kernel.kernel.rpartition(".")
-        kinds = native.taken_apart(arguments_of(kernel.kinds))[0]
-        assert origins.name_of(getattr(import_module(module), function), kinds) == name, AGAIN
+        kinds = native.marshal_arguments(build_example_arguments(kernel.argument_types))[0]
+        assert origins.build_symbol_name(getattr(import_module(module), function), kinds) == name, STALE_MESSAGE
 
 
 def called_from_python(module: Any) -> set[str]:
@@ -53,7 +53,7 @@ def test_every_kernel_that_python_calls_is_in_the_package() -> None:
         for found in pkgutil.iter_modules(package.__path__, f"{package.__name__}."):
             called |= called_from_python(import_module(found.name))
     assert len(called) > 80
-    assert called - {each.kernel for file in FILES for each in packaged.packaged(file.parent).values()} == set()
+    assert called - {each.kernel for file in FILES for each in packaged.read_prebuilt(file.parent).values()} == set()
 
 
 CHECK = """
@@ -64,7 +64,7 @@ print(*(name for name in ("numba", "scipy") if name in sys.modules), "loaded")
 """
 
 
-@ONLY_ON_ITS_PROCESSOR
+@ONLY_ON_X86_64_LINUX
 @pytest.mark.parametrize("engine", [pytest.param("histories", marks=pytest.mark.sweep), "states"])
 def test_a_first_check_compiles_nothing_and_loads_no_compiler(engine: str, tmp_path: Path) -> None:
     command = [sys.executable, "-c", CHECK, "--engine", engine]
@@ -92,21 +92,21 @@ def calls_shifted(values: Any) -> Any:
     return shifted(values)
 
 
-def names() -> list[str]:
-    kinds = native.taken_apart((1,))[0]
-    for known in (origins._named, origins._own_text):
+def source_digests() -> list[str]:
+    kinds = native.marshal_arguments((1,))[0]
+    for known in (origins._referenced_values, origins._digest_input):
         known.cache_clear()
-    return [origins.name_of(kernel, kinds) for kernel in (shifted, calls_shifted, other)]
+    return [origins.build_symbol_name(kernel, kinds) for kernel in (shifted, calls_shifted, other)]
 
 
-def test_a_change_concerns_a_kernel_and_those_that_call_it_only(monkeypatch: pytest.MonkeyPatch) -> None:
-    before = names()
+def test_an_edit_changes_only_the_digests_of_a_kernel_and_its_callers(monkeypatch: pytest.MonkeyPatch) -> None:
+    before = source_digests()
     monkeypatch.setitem(globals(), "OFFSET", 2)
-    assert [new != old for new, old in zip(names(), before, strict=True)] == [True, True, False]
+    assert [new != old for new, old in zip(source_digests(), before, strict=True)] == [True, True, False]
     monkeypatch.undo()
-    assert names() == before
+    assert source_digests() == before
     monkeypatch.setattr(other, "source", [line.replace("values[0]", "values[1]") for line in other.source])
-    assert [new != old for new, old in zip(names(), before, strict=True)] == [False, False, True]
+    assert [new != old for new, old in zip(source_digests(), before, strict=True)] == [False, False, True]
 
 
 DOCUMENTED = '''"""A module."""
@@ -128,7 +128,7 @@ SIZE = 3
 def digest_of(source: str, folder: Path) -> str:
     file = folder / f"{len(list(folder.iterdir()))}.py"
     file.write_text(source)
-    return origins.name_of(compiled.kernel(runpy.run_path(str(file))["scaled"]), ())
+    return origins.build_symbol_name(compiled.kernel(runpy.run_path(str(file))["scaled"]), ())
 
 
 def test_docstrings_and_comments_do_not_change_a_digest(tmp_path: Path) -> None:
@@ -138,13 +138,13 @@ def test_docstrings_and_comments_do_not_change_a_digest(tmp_path: Path) -> None:
 
 
 def test_only_the_code_of_the_compiler_is_in_a_digest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    source, original = Path(compiler.__file__).read_text(), origins._of_compiler()
+    source, original = Path(compiler.__file__).read_text(), origins._compiler_source()
     monkeypatch.setattr(origins, "__file__", str(tmp_path / "origins.py"))
     reworded = source.replace('\n    """', '\n    # New.\n    """New. ').replace('\n"""', '\n"""New. ')
     for text, is_equal in ((reworded, True), (source.replace('"internal"', '"private"'), False)):
         assert text != source
         (tmp_path / Path(compiler.__file__).name).write_text(text)
-        assert (origins._of_compiler.__wrapped__() == original) == is_equal
+        assert (origins._compiler_source.__wrapped__() == original) == is_equal
 
 
 @pytest.mark.parametrize(
@@ -163,13 +163,13 @@ def test_strings_that_are_code_stay_in_a_digest(source: str) -> None:
     assert "a" in "".join(origins.strip_documentation(tuple(source.split("\n"))))
 
 
-def test_kernels_of_the_package_that_are_damaged_are_left_out(tmp_path: Path) -> None:
+def test_damaged_prebuilt_kernels_are_ignored(tmp_path: Path) -> None:
     whole = FILES[0].read_bytes()
-    kernels = packaged.packaged(FILES[0].parent)
-    (tmp_path / packaged.FILE).write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
-    assert len(packaged.packaged(tmp_path)) == len(kernels) - 1
+    kernels = packaged.read_prebuilt(FILES[0].parent)
+    (tmp_path / packaged.KERNELS_FILE).write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
+    assert len(packaged.read_prebuilt(tmp_path)) == len(kernels) - 1
     for name, content in (("cut", whole[:1000]), ("empty", b""), ("strange", b"[1]\n")):
         folder = tmp_path / name
         folder.mkdir()
-        (folder / packaged.FILE).write_bytes(content)
-        assert packaged.packaged(folder) == {}
+        (folder / packaged.KERNELS_FILE).write_bytes(content)
+        assert packaged.read_prebuilt(folder) == {}

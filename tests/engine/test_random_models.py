@@ -19,7 +19,7 @@ import pytest
 
 import reference_explorer
 from engine_comparison import compare_engines
-from precede.checker.bounds import CHANNELS, SELF
+from precede.checker.bounds import CHANNELS, SELF_ADDRESSING_MODES
 from precede.checker.calls import ModelCalls
 from random_problems import draw_problem
 
@@ -46,7 +46,9 @@ def test_all_engines_agree_with_the_reference(seed: int) -> None:
 
 def test_these_seeds_cover_all_channels_faults_and_kinds_of_model() -> None:
     models, bounds, scripts, _ = zip(*map(draw_problem, SEEDS), strict=True)
-    assert {b.channel for b in bounds} == set(CHANNELS) and {b.self_addressed for b in bounds} == set(SELF)
+    assert {b.channel for b in bounds} == set(CHANNELS) and {b.self_addressed for b in bounds} == set(
+        SELF_ADDRESSING_MODES
+    )
     assert all(any(b.faults[kind] for b in bounds) for kind in range(4))
     assert len(set(map(type, models))) == 4 and any(script and script.arrivals for script in scripts)
 

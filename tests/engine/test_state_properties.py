@@ -35,11 +35,11 @@ def new_only_without_past(state, past):
 
 
 @pytest.mark.parametrize("engine", ["states", "histories"])
-def test_the_state_after_a_restart_is_judged(engine):
+def test_the_state_after_a_restart_is_checked(engine):
     result = check(Remembers, processes=2, sends=1, crash=1, restart=1, engine=engine, property=[new_only_without_past])
     assert result.verdict == "violated"
 
 
-def test_the_states_after_a_joint_step_are_judged():
+def test_the_states_after_a_joint_step_are_checked():
     result = check(Resets, processes=2, sends=1, property=[new_only_without_past])
     assert len(result.trace.steps) == 2

@@ -11,14 +11,14 @@ from contextlib import suppress
 
 import pytest
 
-from precede.checker.bounds import CHANNELS, DESTS, SELF, Bounds
+from precede.checker.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.engine import all_states, explore
+from precede.checker.engine import explore, iter_states
 from precede.checker.errors import UsageError
 from precede.checker.loading import load_model
-from precede.checker.tlc import compare, run_tlc
+from precede.checker.tlc import compare_results, run_tlc
 from precede.models.catalog import CATALOG
-from reference_explorer import ReferenceExplorer, plain
+from reference_explorer import ReferenceExplorer, to_direct_state
 
 pytestmark = pytest.mark.sweep
 
@@ -27,15 +27,15 @@ DIRECT = tuple(name for name, model in CATALOG.items() if model().direct)
 """Models whose global states are process states and packets, and nothing else."""
 
 
-def setting(seed: int, models: tuple[str, ...]) -> ModelCalls:
+def random_configuration(seed: int, models: tuple[str, ...]) -> ModelCalls:
     """Return the first random combination of model, readings and small bounds that is valid."""
     choose = random.Random(seed)
     while True:
         with suppress(UsageError):  # a reading forbids own copies
-            return drawn(choose, models)
+            return draw_configuration(choose, models)
 
 
-def drawn(choose: random.Random, models: tuple[str, ...]) -> ModelCalls:
+def draw_configuration(choose: random.Random, models: tuple[str, ...]) -> ModelCalls:
     model = choose.choice(models)
     bounds = Bounds(
         processes=choose.choice([2, 3]),
@@ -43,7 +43,7 @@ def drawn(choose: random.Random, models: tuple[str, ...]) -> ModelCalls:
         sends_per_process=choose.choice([None, 1, 2]),
         dests=choose.choice(DESTS[:3]),
         channel=choose.choice(CHANNELS[:4]),
-        self_addressed=choose.choice(SELF),
+        self_addressed=choose.choice(SELF_ADDRESSING_MODES),
     )
     letters = [id + choose.choice(list(row.variants)) for id, (_, row) in CATALOG[model].readings().items()]
     return ModelCalls(load_model(model, letters), bounds)
@@ -51,10 +51,10 @@ def drawn(choose: random.Random, models: tuple[str, ...]) -> ModelCalls:
 
 @pytest.mark.parametrize("seed", range(200))
 def test_engine_and_reference_explorer_agree(seed: int) -> None:
-    calls = setting(seed, DIRECT)
+    calls = random_configuration(seed, DIRECT)
     result = explore(calls, calls.bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality"))
     found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
-    assert set(all_states(calls, calls.bounds)) == set(map(plain, found.states))
+    assert set(iter_states(calls, calls.bounds)) == set(map(to_direct_state, found.states))
     for item in result.properties:
         if item.verdict != "not applicable":
             assert item.trace_length == found.violated.get(item.name), item.name
@@ -65,11 +65,11 @@ def test_engine_and_reference_explorer_agree(seed: int) -> None:
 @pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
 @pytest.mark.parametrize("seed", range(100))
 def test_engine_and_tlc_agree(seed: int) -> None:
-    calls = setting(seed, ("rst", "ks", "jang"))
+    calls = random_configuration(seed, ("rst", "ks", "jang"))
     claims = calls.model.claims
     ours = explore(calls, calls.bounds, claims)
     theirs = run_tlc(calls.loaded.name, calls.loaded.readings, calls.bounds, claims)
-    rows = compare(ours, theirs)
+    rows = compare_results(ours, theirs)
     assert theirs.verdict != "incomplete", theirs.stopped
     assert any(row.equal for row in rows)
     assert [row for row in rows if row.equal is False] == []

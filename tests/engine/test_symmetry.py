@@ -17,24 +17,24 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.cli import run as precede
-from precede.checker.engine import GlobalState, all_states, explore, process_symmetry
+from precede.checker.engine import GlobalState, explore, iter_states, process_symmetry
 from precede.checker.errors import UsageError
 from precede.checker.history import Past, Sent
 from precede.checker.loading import LoadedModel, load_model
 from precede.checker.result import Result
 from precede.models import Message, Packet, Step
 from precede.models.null import Null
-from state_searches import EVERYTHING, explored, facts, take_witnesses
+from state_searches import ALL_PROPERTIES, assert_counterexamples_replay, comparable_fields, explore_model
 
 MODELS = ("rst", "ks", "jang")
 SCENARIO = Path(__file__).parent.parent / "scenarios" / "jang-just-delivered.txt"
-UNSEEN = -1
+NO_FULL_LEVELS = -1
 """No level is explored in full before the search."""
 
 
-def asked(model: Any, bounds: Bounds, *properties: str) -> Result:
+def explore_orbits(model: Any, bounds: Bounds, *properties: str) -> Result:
     calls = ModelCalls(LoadedModel("of the test", model, {}, True), bounds)
-    return explore(calls, bounds, properties or EVERYTHING, keep="orbits")
+    return explore(calls, bounds, properties or ALL_PROPERTIES, keep="orbits")
 
 
 @pytest.mark.sweep(
@@ -49,7 +49,7 @@ def asked(model: Any, bounds: Bounds, *properties: str) -> Result:
     "processes=3, sends=4, dests=broadcast-1595-9305-23469-1185-444-ks--1",
     "processes=3, sends=4, dests=broadcast-1595-9305-23469-1185-444-jang--1",
 )
-@pytest.mark.parametrize("tried", [UNSEEN, 5_000])
+@pytest.mark.parametrize("tried", [NO_FULL_LEVELS, 5_000])
 @pytest.mark.parametrize("model", MODELS)
 @pytest.mark.parametrize(
     ("bounds", "kept", "states", "transitions", "local_states", "packets"),
@@ -71,12 +71,12 @@ def asked(model: Any, bounds: Bounds, *properties: str) -> Result:
         (Bounds(processes=3, sends=4, dests="broadcast"), 1_595, 9_305, 23_469, 1_185, 444),
     ],
 )
-def test_what_the_kept_states_stand_for_is_every_state(
+def test_the_orbits_add_up_to_the_counts_of_the_full_search(
     model: str, tried: int, bounds: Bounds, kept: int, states: int, transitions: int, local_states: int, packets: int,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:  # fmt: skip
-    monkeypatch.setattr(process_symmetry, "TRIED", tried)
-    result = explored(model, bounds, "orbits")
+    monkeypatch.setattr(process_symmetry, "UNREDUCED_STATES", tried)
+    result = explore_model(model, bounds, "orbits")
     assert (result.verdict, result.complete, result.orbits) == ("holds", True, kept)
     assert (result.distinct_states, result.transitions) == (states, transitions)
     assert (result.local_states, result.packets) == (local_states, packets)
@@ -88,11 +88,11 @@ def test_what_the_kept_states_stand_for_is_every_state(
     [pytest.param(Bounds(processes=3, sends=2), marks=pytest.mark.sweep), Bounds(processes=4, sends=1)],
     ids=str,
 )
-def test_the_kept_states_are_as_many_as_the_orbits_of_all_states_renamed_one_by_one(bounds: Bounds) -> None:
+def test_the_number_of_orbits_matches_brute_force_renaming(bounds: Bounds) -> None:
     names = [dict(enumerate(p, 1)) for p in permutations(range(1, bounds.processes + 1))]
-    states = list(all_states(ModelCalls(load_model("oracle", ()), bounds), bounds))
+    states = list(iter_states(ModelCalls(load_model("oracle", ()), bounds), bounds))
     found = {frozenset(renamed_state(state, name) for name in names) for state in states}
-    result = explored("oracle", bounds, "orbits")
+    result = explore_model("oracle", bounds, "orbits")
     assert (result.orbits, result.distinct_states) == (len(found), len(states))
     assert sum(map(len, found)) == len(states)
 
@@ -101,14 +101,16 @@ def renamed_state(state: GlobalState, name: dict[int, int]) -> object:
     """Rename the processes in a state's causal pasts, which determine its model states."""
     locals_, transit = state
     return (
-        frozenset((name[p], renamed(past, name)) for p, (_, past) in enumerate(locals_, 1)),
-        frozenset((renamed_message(packet.message, name), name[packet.to], renamed(p, name)) for packet, p in transit),
+        frozenset((name[p], renamed_past(past, name)) for p, (_, past) in enumerate(locals_, 1)),
+        frozenset(
+            (renamed_message(packet.message, name), name[packet.to], renamed_past(p, name)) for packet, p in transit
+        ),
     )
 
 
-def renamed(past: Past, name: dict[int, int]) -> Past:
+def renamed_past(past: Past, name: dict[int, int]) -> Past:
     return Past(
-        frozenset(Sent(renamed_message(sent.message, name), renamed(sent.past, name)) for sent in past.sent),
+        frozenset(Sent(renamed_message(sent.message, name), renamed_past(sent.past, name)) for sent in past.sent),
         frozenset(((name[sender], number), name[at]) for (sender, number), at in past.delivered),
     )
 
@@ -137,24 +139,24 @@ def renamed_message(message: Message, name: dict[int, int]) -> Message:
         ("jang", "J-1c"), ("jang", "J-8b"), ("jang", "J-8c"), ("jang", "J-9c"), ("jang", "J-10c"),
     ],
 )  # fmt: skip
-def test_broken_readings_are_found_as_soon_and_the_run_is_one(model: str, reading: str, bounds: Bounds) -> None:
-    result = explored(model, bounds, "orbits", reading)
-    assert facts(result) == facts(explored(model, bounds, "rows", reading))
-    take_witnesses(result)
+def test_counterexamples_are_as_short_as_without_symmetry_and_replay(model: str, reading: str, bounds: Bounds) -> None:
+    result = explore_model(model, bounds, "orbits", reading)
+    assert comparable_fields(result) == comparable_fields(explore_model(model, bounds, "rows", reading))
+    assert_counterexamples_replay(result)
 
 
 @pytest.mark.parametrize(("model", "reading"), [("rst", "RST-5b"), ("ks", "KS-6c")])
-@pytest.mark.parametrize("tried", [UNSEEN, 5_000])
-def test_a_reading_that_goes_by_process_numbers_is_noticed(
+@pytest.mark.parametrize("tried", [NO_FULL_LEVELS, 5_000])
+def test_a_reading_that_depends_on_process_numbers_is_refused(
     model: str, reading: str, tried: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(process_symmetry, "TRIED", tried)
+    monkeypatch.setattr(process_symmetry, "UNREDUCED_STATES", tried)
     with pytest.raises(UsageError, match="answers a renamed call differently"):
-        explored(model, Bounds(processes=3, sends=3), "orbits", reading)
-    monkeypatch.setattr(process_symmetry, "first_disagreement", lambda *_: 0)
+        explore_model(model, Bounds(processes=3, sends=3), "orbits", reading)
+    monkeypatch.setattr(process_symmetry, "find_asymmetry", lambda *_: 0)
     if tried > 0:
         with pytest.raises(UsageError, match="one of its renamings is not"):
-            explored(model, Bounds(processes=3, sends=3), "orbits", reading)
+            explore_model(model, Bounds(processes=3, sends=3), "orbits", reading)
 
 
 @dataclass(frozen=True)
@@ -172,13 +174,13 @@ class Late(Null):
         return None if me == 2 and count == 2 else Step((me, count + 1), delivered=(packet.message,))
 
 
-@pytest.mark.parametrize("tried", [UNSEEN, 100])
+@pytest.mark.parametrize("tried", [NO_FULL_LEVELS, 100])
 def test_an_asymmetry_beyond_the_levels_explored_in_full_is_noticed(
     tried: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(process_symmetry, "TRIED", tried)
+    monkeypatch.setattr(process_symmetry, "UNREDUCED_STATES", tried)
     with pytest.raises(UsageError, match="process numbers matter"):
-        asked(Late(), Bounds(processes=3, sends=4))
+        explore_orbits(Late(), Bounds(processes=3, sends=4))
 
 
 @dataclass(frozen=True)
@@ -192,18 +194,20 @@ class Deaf(Late):
         return None if state == (1, 0) else Step(state, delivered=(packet.message,))
 
 
-def test_random_walks_notice_what_the_kept_states_do_not_show(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_random_walks_detect_an_asymmetry_that_the_representatives_hide(monkeypatch: pytest.MonkeyPatch) -> None:
     bounds = Bounds(processes=3, sends=1, dests="broadcast")
-    monkeypatch.setattr(process_symmetry, "TRIED", UNSEEN)
+    monkeypatch.setattr(process_symmetry, "UNREDUCED_STATES", NO_FULL_LEVELS)
     with pytest.raises(UsageError, match="process numbers matter"):
-        asked(Deaf(), bounds)
-    monkeypatch.setattr(process_symmetry.Sample, "walks", 0)
-    assert asked(Deaf(), bounds, "CausalOrder").distinct_states == 13  # wrong: process 1 stands for no other
+        explore_orbits(Deaf(), bounds)
+    monkeypatch.setattr(process_symmetry.UnreducedWalks, "walks", 0)
+    assert explore_orbits(Deaf(), bounds, "CausalOrder").distinct_states == 13  # wrong: process 1 stands for no other
 
 
-def test_the_initial_state_is_the_same_when_it_is_asked_for_again() -> None:
+def test_orbits_match_the_full_search_with_fifo_delivery() -> None:
     bounds = Bounds(processes=3, sends=3, channel="fifo-delivery")
-    assert facts(explored("null", bounds, "orbits")) == facts(explored("null", bounds, "rows"))
+    assert comparable_fields(explore_model("null", bounds, "orbits")) == comparable_fields(
+        explore_model("null", bounds, "rows")
+    )
 
 
 @dataclass(frozen=True)
@@ -222,7 +226,7 @@ class Ordered(Null):
 
 def test_states_that_are_not_functions_of_their_pasts_are_noticed() -> None:
     with pytest.raises(UsageError, match="pasts do not identify states"):
-        asked(Ordered(), Bounds(processes=3, sends=3))
+        explore_orbits(Ordered(), Bounds(processes=3, sends=3))
 
 
 @pytest.mark.parametrize(
@@ -240,7 +244,7 @@ def test_states_that_are_not_functions_of_their_pasts_are_noticed() -> None:
         ("only bfs", ("rst", "--search", "dfs")),
     ],
 )
-def test_a_question_that_tells_processes_apart_is_refused_in_one_line(
+def test_a_problem_unsuited_to_symmetry_is_refused_in_one_line(
     hint: str, arguments: tuple[str, ...], capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert precede(["check", *arguments, "--symmetry", "--engine", "states"]) == 2

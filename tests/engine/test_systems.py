@@ -10,14 +10,14 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.engine import WholeState, explore, whole_states
+from precede.checker.engine import FullState, explore, iter_full_states
 from precede.checker.errors import ModelError
 from precede.checker.histories import explore_histories
 from precede.checker.loading import LoadedModel
 from precede.models import Model
 from precede.models.catalog import CATALOG
 from protocol_models import Acknowledged, Dependent, Flood, Relay, Token, Views
-from reference_explorer import DOWN, Global, ReferenceExplorer
+from reference_explorer import DOWN, ReferenceExplorer, ReferenceState
 
 RST, KS, NULL = CATALOG["rst"](), CATALOG["ks"](), CATALOG["null"]()
 GROUPS = (frozenset({1, 2}), frozenset({2, 3}))
@@ -57,7 +57,7 @@ def calls_of(model: Model, settings: dict[str, Any]) -> ModelCalls:
     return ModelCalls(LoadedModel("model", model, {}, True), bounds)
 
 
-def of_naive(state: Global) -> Any:
+def normalise_reference_state(state: ReferenceState) -> Any:
     """Convert a state of the reference explorer to the common form."""
     locals_ = tuple(("crashed" if o.state == DOWN else o.state, *o[1:]) for o in state.locals)
     network = {
@@ -67,7 +67,7 @@ def of_naive(state: Global) -> Any:
     return locals_, frozenset(network.items()), state.faults
 
 
-def of_engine(state: WholeState, queued: bool) -> Any:
+def normalise_engine_state(state: FullState, queued: bool) -> Any:
     """Convert an engine state to the common form, with a multiset of packets or a queue for each channel."""
     if not queued:
         return state.locals, frozenset(Counter(tuple(item) for item in state.transit).items()), state.faults
@@ -95,9 +95,7 @@ def of_engine(state: WholeState, queued: bool) -> Any:
     "Dependent-{'processes': 2}",
 )
 @pytest.mark.parametrize(("model", "settings"), CASES, ids=[f"{type(m).__name__}-{s}" for m, s in CASES])
-def test_the_engine_meets_the_same_states_transitions_and_shortest_violations(
-    model: Model, settings: dict[str, Any]
-) -> None:
+def test_states_transitions_and_shortest_violations_match_the_reference(model: Model, settings: dict[str, Any]) -> None:
     calls = calls_of(model, settings)
     found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
     whole = explore(calls, calls.bounds, ())
@@ -105,7 +103,9 @@ def test_the_engine_meets_the_same_states_transitions_and_shortest_violations(
         len(found.states), found.transitions, found.depth,
     )  # fmt: skip
     queued = calls.channel_rule in ("fifo", "fifo-delivery")
-    assert {of_engine(s, queued) for s in whole_states(calls, calls.bounds)} == set(map(of_naive, found.states))
+    assert {normalise_engine_state(s, queued) for s in iter_full_states(calls, calls.bounds)} == set(
+        map(normalise_reference_state, found.states)
+    )
     judged = explore(calls, calls.bounds, PROPERTIES)
     lengths = {p.name: p.trace_length for p in judged.properties if p.witness and p.witness.loop is None}
     expected = {name: steps for name, steps in found.violated.items() if name in PROPERTIES}
@@ -130,7 +130,7 @@ def test_a_token_that_goes_round_for_ever_starves_no_delivery() -> None:
 
 
 def test_a_model_that_floods_the_network_is_an_error_and_not_an_endless_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("precede.checker.engine.search.MOST_IN_TRANSIT", 40)
+    monkeypatch.setattr("precede.checker.engine.search.MAX_IN_TRANSIT", 40)
     calls = calls_of(Flood(), {"sends": 1, "dests": "unicast", "processes": 2})
     with pytest.raises(ModelError, match="packets in transit"):
         explore(calls, calls.bounds, ("Delivery",))

@@ -9,7 +9,7 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.engine import all_states, explore
+from precede.checker.engine import explore, iter_states
 from precede.checker.errors import UsageError
 from precede.checker.loading import load_model
 from precede.checker.properties import UserProperty
@@ -19,7 +19,7 @@ from precede.models import Message
 BOUNDS = Bounds(processes=3, sends=3)
 
 
-def judged(kind: str, needs: set[str], judge: Callable[..., bool]) -> tuple[PropertyResult, int]:
+def check_property(kind: str, needs: set[str], judge: Callable[..., bool]) -> tuple[PropertyResult, int]:
     """Check a property on KS; return its result and the number of times that it was called."""
     asked: list[Any] = []
 
@@ -33,32 +33,32 @@ def judged(kind: str, needs: set[str], judge: Callable[..., bool]) -> tuple[Prop
     return result, len(asked)
 
 
-def test_a_property_of_states_holds_and_is_asked_once_for_each_distinct_value() -> None:
-    result, asked = judged("state", {"state"}, lambda state: state.clock <= 3)
+def test_a_state_property_is_called_once_for_each_distinct_value() -> None:
+    result, asked = check_property("state", {"state"}, lambda state: state.clock <= 3)
     assert result.verdict == "holds"
-    reached = all_states(ModelCalls(load_model("ks"), BOUNDS), BOUNDS)
+    reached = iter_states(ModelCalls(load_model("ks"), BOUNDS), BOUNDS)
     assert asked == len({local for locals_, _ in reached for local, _ in locals_})
 
 
 def test_a_property_of_states_is_violated_after_the_shortest_run() -> None:
-    result, _ = judged("state", {"state", "process"}, lambda state, process: state.clock < 2 or process != 3)
+    result, _ = check_property("state", {"state", "process"}, lambda state, process: state.clock < 2 or process != 3)
     assert (result.verdict, result.trace_length) == ("violated", 2)
     assert result.witness is not None
     assert [event.process for event in result.witness.schedule] == [3, 3]
 
 
 def test_a_property_of_the_initial_state_is_violated_after_no_step() -> None:
-    result, _ = judged("state", {"state"}, lambda state: state.clock > 0)
+    result, _ = check_property("state", {"state"}, lambda state: state.clock > 0)
     assert (result.verdict, result.trace_length) == ("violated", 0)
 
 
 def test_a_property_of_pasts_sees_the_causal_past() -> None:
-    result, _ = judged("state", {"past"}, lambda past: len(past.sent) < 3 or len(past.delivered) < 2)
+    result, _ = check_property("state", {"past"}, lambda past: len(past.sent) < 3 or len(past.delivered) < 2)
     assert (result.verdict, result.trace_length) == ("violated", 5)
 
 
 def test_a_property_of_packets_is_violated_when_the_packet_is_sent() -> None:
-    result, _ = judged("packet", {"packet", "past"}, lambda packet, past: not past.delivered or packet.to != 1)
+    result, _ = check_property("packet", {"packet", "past"}, lambda packet, past: not past.delivered or packet.to != 1)
     assert (result.verdict, result.trace_length) == ("violated", 3)
 
 
@@ -66,7 +66,7 @@ def test_a_property_of_steps_sees_both_states_and_the_event() -> None:
     def shrinks_only_at_sends(before: Any, event: Any, after: Any) -> bool:
         return isinstance(event, Message) or len(after.LOG) >= len(before.LOG)
 
-    result, _ = judged("step", {"before", "event", "after"}, shrinks_only_at_sends)
+    result, _ = check_property("step", {"before", "event", "after"}, shrinks_only_at_sends)
     assert (result.verdict, result.trace_length) == ("violated", 5)
 
 
@@ -74,7 +74,7 @@ def properties_that_hold(number: int) -> tuple[UserProperty, ...]:
     return tuple(UserProperty(f"p{i}", "state", frozenset({"state"}), lambda state: True) for i in range(number))
 
 
-def test_the_last_of_many_properties_is_judged_like_the_first() -> None:
+def test_the_last_of_many_properties_is_checked_too() -> None:
     bounds = Bounds(processes=2, sends=1)
     last = UserProperty("last", "state", frozenset({"state"}), lambda state: state.clock < 1)
     result = explore(ModelCalls(load_model("ks"), bounds), bounds, (*properties_that_hold(22), last))

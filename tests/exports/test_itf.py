@@ -15,90 +15,91 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from exported_runs import KINDS, REFUTATIONS, images_of, in_itf, refuting, run_of
+from exported_runs import REFUTATIONS, SAMPLE_RUNS, refutation_trace, sample_trace, tla_states
+from exported_runs import to_itf as in_itf
 from precede.checker.bounds import Bounds
 from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem, PrecedeError, UsageError
-from precede.checker.exports.from_itf import from_ours, images, is_ours, read_itf
-from precede.checker.exports.itf import LONGEST_WHOLE, SO_FAR, VARIABLES, itf
-from precede.checker.exports.specified import trace_of
+from precede.checker.exports.from_itf import is_precede_itf, parse_spec_states, read_itf, trace_from_precede_itf
+from precede.checker.exports.itf import CUMULATIVE, MAX_STEPS_CUMULATIVE, VARIABLES, to_itf
+from precede.checker.exports.specified import trace_from_states
 from precede.checker.result import ReceiveEvent, SendEvent
 from precede.checker.run import Run
-from precede.checker.trace import read_trace, record
-from schedules import calls_of, own_model, random_schedule, triangle_trace
+from precede.checker.trace import read_trace, record_trace
+from schedules import calls_of, random_schedule, triangle_trace, write_user_model
 
 
-def there_and_back(trace, folder, model=None):
+def round_trip(trace, folder, model=None):
     file = folder / "x.itf.json"
-    file.write_text(itf(trace))
+    file.write_text(to_itf(trace))
     found = read_itf(file)
-    assert is_ours(found)
-    return from_ours(found, model)
+    assert is_precede_itf(found)
+    return trace_from_precede_itf(found, model)
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", SAMPLE_RUNS)
 def test_the_package_itf_py_reads_every_kind_of_run(kind):
-    trace = run_of(kind)
-    found = itf_py.trace_from_json(json.loads(itf(trace)))
-    assert found.vars == [*VARIABLES, *SO_FAR] and len(found.states) == len(trace.steps) + 1
+    trace = sample_trace(kind)
+    found = itf_py.trace_from_json(json.loads(to_itf(trace)))
+    assert found.vars == [*VARIABLES, *CUMULATIVE] and len(found.states) == len(trace.steps) + 1
     assert [state.values["action"] for state in found.states[1:]] == [step.label for step in trace.steps]
     delivered = {(f"{m[0]}.{m[1]}", at) for step in trace.steps for m, at in step.delivered}
     assert found.states[-1].values["delivered"] == delivered
 
 
-@pytest.mark.parametrize("kind", KINDS)
-def test_there_and_back_is_the_same_run(kind, tmp_path):
-    trace = run_of(kind)
-    assert there_and_back(trace, tmp_path) == trace
+@pytest.mark.parametrize("kind", SAMPLE_RUNS)
+def test_a_round_trip_gives_the_same_trace(kind, tmp_path):
+    trace = sample_trace(kind)
+    assert round_trip(trace, tmp_path) == trace
 
 
-def test_there_and_back_a_committed_trace_is_the_same(tmp_path):
+def test_every_committed_trace_round_trips(tmp_path):
     """But for what wrote it, and of which version of the model."""
     for file in REFUTATIONS:
         trace = read_trace(file)
-        assert replace(there_and_back(trace, tmp_path), tool=trace.tool, digest=trace.digest) == trace, file.stem
+        assert replace(round_trip(trace, tmp_path), tool=trace.tool, digest=trace.digest) == trace, file.stem
 
 
-def test_a_run_of_twice_as_many_steps_is_a_file_of_twice_the_size(tmp_path):
+def test_the_file_size_is_linear_in_the_number_of_steps(tmp_path):
     """What all earlier steps did stands in the files of short runs only, and no file needs it to be read back."""
 
     def told(sends):
         bounds = Bounds(3, sends, dests="unicast")
         events = [event for n in range(sends) for event in (SendEvent(1, frozenset({2})), ReceiveEvent(2, (1, n + 1)))]
-        return record(calls_of("null", bounds), bounds, tuple(events))
+        return record_trace(calls_of("null", bounds), bounds, tuple(events))
 
-    short, long = told(LONGEST_WHOLE // 2 + 5), told(LONGEST_WHOLE + 10)
-    assert len(itf(long)) < 2.1 * len(itf(short))
-    assert set(json.loads(itf(short))["states"][-1]).isdisjoint(SO_FAR)
-    assert there_and_back(short, tmp_path) == short
+    short, long = told(MAX_STEPS_CUMULATIVE // 2 + 5), told(MAX_STEPS_CUMULATIVE + 10)
+    assert len(to_itf(long)) < 2.1 * len(to_itf(short))
+    assert set(json.loads(to_itf(short))["states"][-1]).isdisjoint(CUMULATIVE)
+    assert round_trip(short, tmp_path) == short
 
 
 def test_an_itf_file_of_precede_0_1_is_read_back():
     """It has `transit` and `delivered`, and not what a step transmits and delivers."""
     found = read_itf(Path(__file__).parent / "precede-0.1.itf.json")
     assert "delivers" not in found["vars"]
-    trace = refuting("C-B-1-RST-1b")
-    assert replace(from_ours(found), tool=trace.tool, digest=trace.digest) == trace
+    trace = refutation_trace("C-B-1-RST-1b")
+    assert replace(trace_from_precede_itf(found), tool=trace.tool, digest=trace.digest) == trace
 
 
 def test_a_model_of_the_users_own_is_read_back_only_when_the_user_names_it(tmp_path):
     trace = triangle_trace(tmp_path)
     with pytest.raises(UsageError, match="code is not run"):
-        there_and_back(trace, tmp_path)
-    assert there_and_back(trace, tmp_path, own_model(tmp_path)).steps == trace.steps
+        round_trip(trace, tmp_path)
+    assert round_trip(trace, tmp_path, write_user_model(tmp_path)).steps == trace.steps
 
 
 def test_states_that_the_model_does_not_reach_are_refused(tmp_path):
-    found = json.loads(itf(refuting("C-B-1-RST-1b")))
+    found = json.loads(to_itf(refutation_trace("C-B-1-RST-1b")))
     found["states"][2]["states"]["#map"][0][1]["SENT"]["#tup"][0]["#tup"][0] = 7
     with pytest.raises(EnvironmentProblem, match="state 2 of the ITF trace is not that"):
-        from_ours(found)
+        trace_from_precede_itf(found)
 
 
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(data=st.data())
-def test_a_file_with_anything_anywhere_is_refused_in_one_line(data, tmp_path):
-    found = json.loads(itf(refuting("KS-6c")))
+def test_a_corrupted_file_gives_at_most_a_one_line_error(data, tmp_path):
+    found = json.loads(to_itf(refutation_trace("KS-6c")))
     place, key = found, None
     for _ in range(data.draw(st.integers(1, 6))):
         keys = sorted(place) if isinstance(place, dict) else range(len(place))
@@ -115,9 +116,9 @@ def test_a_file_with_anything_anywhere_is_refused_in_one_line(data, tmp_path):
     (tmp_path / "bad.json").write_text(json.dumps(parent))
     try:
         read = read_itf(tmp_path / "bad.json")
-        if is_ours(read):
-            from_ours(read)
-        images(read)
+        if is_precede_itf(read):
+            trace_from_precede_itf(read)
+        parse_spec_states(read)
     except PrecedeError as error:
         assert "\n" not in str(error)
 
@@ -126,10 +127,10 @@ def test_a_file_with_anything_anywhere_is_refused_in_one_line(data, tmp_path):
 def test_states_of_a_specification_from_another_tool_are_a_run(model, bounds):
     calls = calls_of(model, bounds)
     schedule = random_schedule(Run(calls, bounds), 9, 4)
-    states = [{name: in_itf(v) for name, v in image.items()} for image in images_of(calls, bounds, schedule)]
-    found, loop = images({"vars": list(states[0]), "states": states})
-    trace = trace_of(calls, bounds, found, loop=loop, source="Apalache")
-    assert images_of(calls, bounds, trace.schedule) == images_of(calls, bounds, schedule)
+    states = [{name: in_itf(v) for name, v in image.items()} for image in tla_states(calls, bounds, schedule)]
+    found, loop = parse_spec_states({"vars": list(states[0]), "states": states})
+    trace = trace_from_states(calls, bounds, found, loop=loop, source="Apalache")
+    assert tla_states(calls, bounds, trace.schedule) == tla_states(calls, bounds, schedule)
 
 
 def test_the_commands_write_and_read(tmp_path, capsys):
@@ -149,7 +150,7 @@ def test_the_commands_write_and_read(tmp_path, capsys):
         ("[" * 100_000, 153, "no ITF trace"),
     ],
 )
-def test_what_is_no_trace_is_refused_in_one_line(text, code, said, tmp_path, capsys):
+def test_a_file_that_is_not_a_trace_is_refused_in_one_line(text, code, said, tmp_path, capsys):
     file = tmp_path / "x"
     file.write_text(text)
     assert run(["trace", "import", str(file), "-o", str(tmp_path / "out.json")]) == code
@@ -157,16 +158,16 @@ def test_what_is_no_trace_is_refused_in_one_line(text, code, said, tmp_path, cap
     assert said in error and error.count("\n") == 1 and not (tmp_path / "out.json").exists()
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", SAMPLE_RUNS)
 def test_a_file_that_another_tool_has_written_again_is_read(kind):
-    trace = run_of(kind)
-    again = itf_py.trace_to_json(itf_py.trace_from_json(json.loads(itf(trace))))
-    assert again["states"] != json.loads(itf(trace))["states"]  # it writes integers in its own way
-    assert from_ours(json.loads(json.dumps(again))) == trace
+    trace = sample_trace(kind)
+    again = itf_py.trace_to_json(itf_py.trace_from_json(json.loads(to_itf(trace))))
+    assert again["states"] != json.loads(to_itf(trace))["states"]  # it writes integers in its own way
+    assert trace_from_precede_itf(json.loads(json.dumps(again))) == trace
 
 
 def test_a_violation_that_the_run_does_not_have_is_refused():
-    found = json.loads(itf(refuting("C-B-1-RST-1b")))
+    found = json.loads(to_itf(refutation_trace("C-B-1-RST-1b")))
     found["states"].pop()
     with pytest.raises(EnvironmentProblem, match="does not violate CausalOrder"):
-        from_ours(found)
+        trace_from_precede_itf(found)

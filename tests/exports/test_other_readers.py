@@ -11,11 +11,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from exported_runs import KINDS, run_of
+from exported_runs import SAMPLE_RUNS, sample_trace
 from precede import QueryResult
 from precede.checker.cli import run
-from precede.checker.exports.itf import itf
-from precede.checker.exports.itf_types import typed
+from precede.checker.exports.itf import to_itf
+from precede.checker.exports.itf_types import infer_type
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le"])
@@ -27,9 +27,9 @@ def test_outputs_of_tlc_are_imported_in_every_encoding(capsys, tmp_path, name, e
     assert capsys.readouterr().out.startswith("5 steps of ks")
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", SAMPLE_RUNS)
 def test_itf_has_a_type_for_each_variable_and_no_bare_number(kind):
-    found, numbers = json.loads(itf(run_of(kind))), []
+    found, numbers = json.loads(to_itf(sample_trace(kind))), []
     assert list(found["#meta"]["varTypes"]) == found["vars"]
     assert found["#meta"]["varTypes"]["held"] == "Set(<<Str, Int>>)"
     json.loads(
@@ -40,13 +40,13 @@ def test_itf_has_a_type_for_each_variable_and_no_bare_number(kind):
 
 def test_values_of_different_shapes_get_one_type():
     one = {"#bigint": "1"}
-    assert typed([{"#tup": []}, {"#tup": [1]}]) == ("Seq(Int)", [[], [one]])
-    assert typed(["none", {"a": True}]) == ("Seq([a: Bool])", [[], [{"a": True}]])
-    assert typed([1, "x"])[0] == "[case1: Seq(Int), case2: Seq(Str)]"
-    assert typed([{"#map": []}, {"#map": [[1, {"#set": ["x"]}]]}])[0] == "(Int -> Set(Str))"
+    assert infer_type([{"#tup": []}, {"#tup": [1]}]) == ("Seq(Int)", [[], [one]])
+    assert infer_type(["none", {"a": True}]) == ("Seq([a: Bool])", [[], [{"a": True}]])
+    assert infer_type([1, "x"])[0] == "[case1: Seq(Int), case2: Seq(Str)]"
+    assert infer_type([{"#map": []}, {"#map": [[1, {"#set": ["x"]}]]}])[0] == "(Int -> Set(Str))"
 
 
-def test_texts_stay_texts_in_a_spreadsheet_and_numbers_stay_numbers():
+def test_csv_escapes_strings_that_a_spreadsheet_would_take_for_formulas():
     answer = SimpleNamespace(columns=["=a", "b"], rows=[["+1", -1], ["@x", "-y"]])
     assert QueryResult.as_csv(answer) == "'=a,b\n'+1,-1\n'@x,'-y\n"
 

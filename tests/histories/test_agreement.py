@@ -21,9 +21,9 @@ from precede.checker.run import Run
 from precede.models import Model
 from precede.models.catalog import CATALOG
 from random_models import Direct
-from slow_cases import quick
+from slow_cases import sweep_except
 
-LOCAL = ("CausalOrder", "NoNeedlessDelay", "Integrity", "Minimality")
+LOCAL_PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity", "Minimality")
 WITHOUT_PAST = ("CausalOrder", "NoNeedlessDelay", "Integrity")
 READINGS = [(name, id + letter) for name in ("rst", "ks", "jang", "ses", "prs", "kimkim")
             for id, (_, reading) in CATALOG[name].readings().items() for letter in reading.variants]  # fmt: skip
@@ -39,7 +39,7 @@ def verdicts(result: Result) -> dict[str, tuple[str, int | None]]:
     return {p.name: (p.verdict, p.trace_length) for p in result.properties}
 
 
-def replay(result: Result, calls: ModelCalls) -> None:
+def assert_counterexamples_replay(result: Result, calls: ModelCalls) -> None:
     for item in result.properties:
         if item.witness is not None:
             run = Run(calls, calls.bounds)
@@ -64,7 +64,7 @@ def replay(result: Result, calls: ModelCalls) -> None:
         Bounds(3, 4, sends_per_process=2, dests="unicast"),
     ],
 )
-def test_full_pasts_meet_just_the_local_states_and_packets_of_the_state_engine(model: str, bounds: Bounds) -> None:
+def test_full_pasts_give_exactly_the_reachable_local_states_and_packets(model: str, bounds: Bounds) -> None:
     states = explore(calls_of(model, bounds), bounds, ())
     histories = explore_histories(calls_of(model, bounds), bounds, (), weight=FULL)
     assert histories.complete
@@ -72,16 +72,16 @@ def test_full_pasts_meet_just_the_local_states_and_packets_of_the_state_engine(m
 
 
 @pytest.mark.sweep("jang-J-8c", "prs-PRS-2b", "rst-RST-1b", "kimkim-KK-1b")
-@pytest.mark.parametrize(("model", "reading"), quick(READINGS, lambda case: case[1] in QUICK))
+@pytest.mark.parametrize(("model", "reading"), sweep_except(READINGS, lambda case: case[1] in QUICK))
 def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: str, reading: str) -> None:
     bounds = Bounds(3, 3, dests=CATALOG[model].load)
     calls = calls_of(model, bounds, reading)
-    properties = LOCAL if calls.has_facts() else WITHOUT_PAST
+    properties = LOCAL_PROPERTIES if calls.has_facts() else WITHOUT_PAST
     states = explore(calls, bounds, properties)
     for asked in (properties, WITHOUT_PAST):
         histories = explore_histories(calls_of(model, bounds, reading), bounds, asked)
         assert verdicts(histories) == {name: verdicts(states)[name] for name in asked}
-        replay(histories, calls)
+        assert_counterexamples_replay(histories, calls)
         counts = {p.name: p.counts for p in states.properties if states.complete}
         assert all(p.counts == counts[p.name] for p in histories.properties if p.name in counts)
 
@@ -99,11 +99,9 @@ def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: 
     ),
     st.sampled_from([FULL, LIGHT]),
 )
-def test_what_holds_by_histories_holds_in_all_states_whatever_the_model_does(
-    model: Direct, bounds: Bounds, weight: int
-) -> None:
+def test_the_verdicts_of_histories_are_sound_for_random_models(model: Direct, bounds: Bounds, weight: int) -> None:
     calls = ModelCalls(LoadedModel("tables", model, {}, True), bounds)
-    asked = LOCAL if weight == FULL else WITHOUT_PAST
+    asked = LOCAL_PROPERTIES if weight == FULL else WITHOUT_PAST
     states = {p.name: p for p in explore(calls, bounds, asked).properties}
     histories = explore_histories(calls, bounds, asked, weight=weight)
     for item in histories.properties:
@@ -113,7 +111,7 @@ def test_what_holds_by_histories_holds_in_all_states_whatever_the_model_does(
             assert states[item.name].verdict == "violated"
             assert item.trace_length is not None
             assert item.trace_length >= (states[item.name].trace_length or 0)
-    replay(histories, calls)
+    assert_counterexamples_replay(histories, calls)
 
 
 class EitherWay(Model):
@@ -134,7 +132,7 @@ class EitherWay(Model):
             yield Step(after, delivered=(packet.message,))
 
 
-def test_a_state_that_the_past_does_not_tell_is_covered_and_said() -> None:
+def test_states_not_determined_by_their_past_are_covered_and_noted() -> None:
     bounds = Bounds(3, 3)
     calls = ModelCalls(LoadedModel("either", EitherWay(), {}, True), bounds)
     states, histories = explore(calls, bounds, ()), explore_histories(calls, bounds, (), weight=FULL)
@@ -144,7 +142,7 @@ def test_a_state_that_the_past_does_not_tell_is_covered_and_said() -> None:
 
 
 @pytest.mark.sweep
-def test_light_pasts_bring_ks_packets_that_no_run_brings() -> None:
+def test_light_pasts_give_spurious_violations_for_ks() -> None:
     """KS discards obsolete entries, so a packet from another past with the same messages can mislead it."""
     bounds = Bounds(3, 4)
     result = explore_histories(calls_of("ks", bounds), bounds, ("CausalOrder",), weight=LIGHT)

@@ -58,9 +58,7 @@ def calls_of(model: Model, bounds: Bounds) -> ModelCalls:
     ],
     ids=str,
 )
-def test_what_one_process_does_otherwise_where_all_sends_are_known_is_noticed(
-    model: Model, sends: int, property: str
-) -> None:
+def test_an_asymmetry_that_needs_three_known_sends_is_detected(model: Model, sends: int, property: str) -> None:
     bounds = Bounds(3, sends, dests="unicast")
     (whole,) = explore_histories(calls_of(model, bounds), bounds, (property,)).properties
     assert whole.verdict == ("incomplete" if property == "Delivery" else "violated")
@@ -73,14 +71,14 @@ def test_what_one_process_does_otherwise_where_all_sends_are_known_is_noticed(
     [("rst", Bounds(3, 4)), pytest.param("ks", Bounds(4, 3, dests="unicast"), marks=pytest.mark.sweep)],
     ids=str,
 )
-def test_comparing_some_orbits_or_all_keeps_the_same(
+def test_sampled_and_complete_symmetry_checks_give_the_same_counts(
     model: str, bounds: Bounds, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asked = ("CausalOrder", "NoNeedlessDelay")
     calls = ModelCalls(load_model(model), bounds)
-    monkeypatch.setattr(closure, "ALL_COMPARED", 10**6)
+    monkeypatch.setattr(closure, "MAX_FULL_CHECK_PAIRS", 10**6)
     every = explore_histories(calls, bounds, asked, by_symmetry=True)
-    monkeypatch.setattr(closure, "ALL_COMPARED", 1)
+    monkeypatch.setattr(closure, "MAX_FULL_CHECK_PAIRS", 1)
     some = explore_histories(calls, bounds, asked, by_symmetry=True, assume_symmetry=True)
     whole = explore_histories(calls, bounds, asked)
     assert (every.local_states, every.pairs) == (some.local_states, some.pairs)
@@ -90,8 +88,8 @@ def test_comparing_some_orbits_or_all_keeps_the_same(
     assert any("tested, not proved" in note for note in some.notes)
 
 
-def test_a_sample_is_enough_for_what_is_not_rare(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_sample_detects_a_frequent_asymmetry(monkeypatch: pytest.MonkeyPatch) -> None:
     bounds = Bounds(3, 5, dests="unicast")
-    monkeypatch.setattr(closure, "ALL_COMPARED", 1)
+    monkeypatch.setattr(closure, "MAX_FULL_CHECK_PAIRS", 1)
     with pytest.raises(UsageError, match="--symmetry does not apply"):
         explore_histories(calls_of(RefusesTheThird(), bounds), bounds, ("NoNeedlessDelay",), by_symmetry=True)

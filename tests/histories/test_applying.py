@@ -12,10 +12,10 @@ from precede.checker.calls import ModelCalls
 from precede.checker.cli import run
 from precede.checker.engine import Limits
 from precede.checker.errors import INCOMPLETE, STUCK, USAGE
-from precede.checker.exploration import examine
-from precede.checker.histories import explore_histories, why_not
+from precede.checker.exploration import model_check
+from precede.checker.histories import explain_unsupported, explore_histories
 from precede.checker.loading import load_model
-from precede.checker.question import Question
+from precede.checker.question import Problem
 from precede.models import Model
 from precede.models.catalog import CATALOG
 
@@ -33,7 +33,7 @@ def calls_of(model: str, bounds: Bounds, *readings: str) -> ModelCalls:
         (["rst", "--search", "dfs"], "has no --search"),
     ],
 )
-def test_elsewhere_it_says_why_it_does_not_apply(arguments: list[str], reason: str, capsys) -> None:
+def test_an_unsupported_problem_is_refused_with_the_reason(arguments: list[str], reason: str, capsys) -> None:
     assert run(["check", *arguments, "--sends", "2", "--engine", "histories"]) == USAGE
     assert reason in capsys.readouterr().err
 
@@ -41,15 +41,15 @@ def test_elsewhere_it_says_why_it_does_not_apply(arguments: list[str], reason: s
 def test_every_model_that_does_not_apply_has_a_reason() -> None:
     for name, model in CATALOG.items():
         bounds = Bounds(3, 2, dests="unicast", channel=model.channel)
-        reason = why_not(ModelCalls(load_model(name, ()), bounds), bounds)
+        reason = explain_unsupported(ModelCalls(load_model(name, ()), bounds), bounds)
         has_joint = type(load_model(name, ()).model).joint is not Model.joint
         assert (reason is None) == (not has_joint and model.channel != "rendezvous"), name
 
 
-def test_auto_puts_to_the_state_engine_what_histories_leave_undecided() -> None:
+def test_auto_passes_undecided_properties_to_the_state_engine() -> None:
     bounds = Bounds(3, 3)
-    result = examine(
-        Question(calls_of("rst", bounds, "RST-5b"), bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay"))
+    result = model_check(
+        Problem(calls_of("rst", bounds, "RST-5b"), bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay"))
     )
     assert {p.name: (p.verdict, p.trace_length) for p in result.properties} == {
         "CausalOrder": ("holds", None),
@@ -57,7 +57,7 @@ def test_auto_puts_to_the_state_engine_what_histories_leave_undecided() -> None:
         "NoNeedlessDelay": ("violated", 4),
     }
     assert result.exit_code == 12
-    only = examine(Question(calls_of("rst", bounds, "RST-5b"), bounds, ("Delivery",)))
+    only = model_check(Problem(calls_of("rst", bounds, "RST-5b"), bounds, ("Delivery",)))
     assert (only.engine, only.exit_code) == ("histories", STUCK)
 
 
@@ -73,7 +73,7 @@ def test_histories_alone_leave_delivery_open_where_it_does_not_follow() -> None:
     assert result.exit_code == INCOMPLETE
 
 
-def test_a_limit_ends_it_incomplete() -> None:
+def test_a_limit_makes_the_result_incomplete() -> None:
     bounds = Bounds(3, 6)
     result = explore_histories(calls_of("ks", bounds), bounds, ("CausalOrder",), limits=Limits(states=2000))
     assert (result.complete, result.verdict) == (False, "incomplete")

@@ -12,15 +12,15 @@ from precede.checker.engine import explore
 from precede.checker.engine.past_detail import FULL
 from precede.checker.errors import ModelError
 from precede.checker.histories import dependencies, explore_histories
-from precede.checker.histories.check import DUPLICATES_ANYWHERE, NOT_EXACT
-from precede.checker.histories.delivery import BY_CAUSAL_PAST, BY_STANDSTILL
-from precede.checker.histories.protocol import ENDLESS
+from precede.checker.histories.check import DUPLICATES_NOTE, INEXACT_NOTE
+from precede.checker.histories.delivery import CAUSAL_WAIT_NOTE, NO_DEADLOCK_NOTE
+from precede.checker.histories.protocol import ENDLESS_REASON
 from precede.checker.loading import load_model
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.models import Model
 from precede.models.catalog import CATALOG
 
-JUDGED = ("CausalOrder", "NoNeedlessDelay", "Integrity", "Delivery")
+CHECKED_PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity", "Delivery")
 CHANNELS = ("unordered", "fifo", "fifo-delivery")
 FAULTS = {
     "none": {},
@@ -32,19 +32,19 @@ FAULTS = {
 }
 
 
-def compare(loaded, bounds):
+def assert_engines_agree(loaded, bounds):
     """Assert that the engines agree wherever histories decide, and return the result of histories."""
     calls = ModelCalls(loaded, bounds)
-    histories = explore_histories(calls, bounds, JUDGED, weight=FULL)
-    if histories.stopped == ENDLESS:
+    histories = explore_histories(calls, bounds, CHECKED_PROPERTIES, weight=FULL)
+    if histories.stopped == ENDLESS_REASON:
         assert "holds" not in {item.verdict for item in histories.properties}
         return histories
-    reached, states = explore(calls, bounds, ()), explore(calls, bounds, JUDGED)
-    is_exact = not {NOT_EXACT, DUPLICATES_ANYWHERE} & set(histories.notes)
+    reached, states = explore(calls, bounds, ()), explore(calls, bounds, CHECKED_PROPERTIES)
+    is_exact = not {INEXACT_NOTE, DUPLICATES_NOTE} & set(histories.notes)
     assert histories.local_states >= reached.local_states and histories.packets >= reached.packets
     if is_exact:
         assert (histories.local_states, histories.packets) == (reached.local_states, reached.packets)
-    for result in histories, explore_histories(calls, bounds, JUDGED):
+    for result in histories, explore_histories(calls, bounds, CHECKED_PROPERTIES):
         for ours, theirs in zip(result.properties, states.properties, strict=True):
             if ours.verdict != "incomplete" or (is_exact and ours.name != "Delivery"):
                 assert ours.verdict == theirs.verdict or theirs.empty
@@ -57,7 +57,7 @@ def compare(loaded, bounds):
 @pytest.mark.parametrize("faults", FAULTS)
 @pytest.mark.parametrize("channel", CHANNELS)
 def test_without_an_algorithm_only_the_network_orders_messages(channel, faults):
-    result = compare(load_model("null"), Bounds(2, 2, channel=channel, **FAULTS[faults]))
+    result = assert_engines_agree(load_model("null"), Bounds(2, 2, channel=channel, **FAULTS[faults]))
     verdicts = {item.name: item.verdict for item in result.properties}
     assert (verdicts["CausalOrder"] == "holds") == (channel != "unordered" and "loss" not in faults)
     assert (verdicts["Integrity"] == "holds") == ("duplicate" not in faults)
@@ -65,8 +65,8 @@ def test_without_an_algorithm_only_the_network_orders_messages(channel, faults):
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("name", [name for name, model in CATALOG.items() if model.joint is Model.joint])
-def test_every_model_on_every_channel_with_every_fault(name):
-    usual = ask(name, 3, 2)
+def test_the_engines_agree_for_every_model_channel_and_fault(name):
+    usual = build_problem(name, 3, 2)
     for channel in CHANNELS:
         for faults in FAULTS.values():
             bounds = replace(usual.bounds, channel=channel, processes=2 if faults else 3, **faults)
@@ -75,15 +75,15 @@ def test_every_model_on_every_channel_with_every_fault(name):
                     with pytest.raises(ModelError, match="not a message addressed to"):
                         engine(ModelCalls(usual.calls.loaded, bounds), bounds, ())
             else:
-                compare(usual.calls.loaded, bounds)
+                assert_engines_agree(usual.calls.loaded, bounds)
 
 
 @pytest.mark.parametrize(
     ("name", "settings", "reason"),
-    [("gk", (), BY_CAUSAL_PAST), ("centralised", (), BY_STANDSTILL), ("sa", ("K=1",), BY_STANDSTILL)],
+    [("gk", (), CAUSAL_WAIT_NOTE), ("centralised", (), NO_DEADLOCK_NOTE), ("sa", ("K=1",), NO_DEADLOCK_NOTE)],
 )
 def test_delivery_is_decided_although_messages_wait_needlessly_or_are_relayed(name, settings, reason):
-    question = ask(name, 3, 4 if name == "sa" else 3, dests="unicast", settings=settings)
+    question = build_problem(name, 3, 4 if name == "sa" else 3, dests="unicast", settings=settings)
     (delivery,) = explore_histories(question.calls, question.bounds, ("Delivery",)).properties
     assert (delivery.verdict, delivery.note) == ("holds", reason)
 
@@ -102,10 +102,10 @@ GK_READINGS = [name + letter for name, (_, reading) in CATALOG["gk"].readings().
     ],
 )
 def test_merged_dependencies_keep_verdicts_and_lengths(reading, channel, sends, monkeypatch):
-    question = ask("gk", 3, sends, dests="unicast", channel=channel, readings=[reading])
-    monkeypatch.setattr(dependencies, "FROM_SENDS", sends + 1)
+    question = build_problem("gk", 3, sends, dests="unicast", channel=channel, readings=[reading])
+    monkeypatch.setattr(dependencies, "MIN_SENDS_TO_MERGE", sends + 1)
     apart = explore_histories(question.calls, question.bounds, question.properties)
-    monkeypatch.setattr(dependencies, "FROM_SENDS", 1)
+    monkeypatch.setattr(dependencies, "MIN_SENDS_TO_MERGE", 1)
     merged = explore_histories(question.calls, question.bounds, question.properties)
     assert merged.local_states < apart.local_states
     for one, other in zip(merged.properties, apart.properties, strict=True):

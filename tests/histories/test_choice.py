@@ -10,8 +10,8 @@ import pytest
 from precede.checker import exploration
 from precede.checker.engine import Limits
 from precede.checker.errors import UsageError
-from precede.checker.exploration import examine
-from precede.checker.question import BY_STATES, Search, ask
+from precede.checker.exploration import model_check
+from precede.checker.question import STATE_SEARCH, SearchOptions, build_problem
 
 SCRIPT = "processes 3\nm1: 1 -> 3\nm2: 1 -> 2\nm3: 2 -> 3 after m2\nm4: 3 -> 1\nm5: 2 -> 1\n"
 
@@ -23,13 +23,13 @@ def verdicts(result):
 @pytest.fixture
 def early(monkeypatch):
     """Lower the thresholds so that small problems count as large."""
-    monkeypatch.setattr(exploration, "FEW_STATES", 1500)
-    monkeypatch.setattr(exploration, "SHORT_RUNS", 1000)
+    monkeypatch.setattr(exploration, "SMALL_PROBLEM_STATES", 1500)
+    monkeypatch.setattr(exploration, "SHORT_SEARCH_STATES", 1000)
     monkeypatch.setattr(exploration, "TRIAL_STATES", 200)
 
 
-def test_a_small_question_keeps_its_count_of_global_states():
-    result = examine(ask("rst", 3, 3, channel="fifo"))
+def test_a_small_problem_goes_to_the_state_engine():
+    result = model_check(build_problem("rst", 3, 3, channel="fifo"))
     assert (result.engine, result.distinct_states) == ("states", 8757)
 
 
@@ -42,9 +42,9 @@ def test_a_small_question_keeps_its_count_of_global_states():
         ("centralised", {}, "states"),
     ],
 )
-def test_a_large_question_goes_to_the_engine_with_less_work(early, model, options, engine):
-    question = ask(model, 3, 3, **options)
-    result, states = examine(question), examine(replace(question, search=BY_STATES))
+def test_a_large_problem_goes_to_the_engine_with_less_work(early, model, options, engine):
+    question = build_problem(model, 3, 3, **options)
+    result, states = model_check(question), model_check(replace(question, search=STATE_SEARCH))
     assert (result.engine, result.complete, result.exit_code) == (engine, True, states.exit_code)
     assert verdicts(result) == verdicts(states)
 
@@ -56,20 +56,22 @@ def test_ctrl_c_during_the_choice_ends_the_whole_check():
         if not pressed:
             pressed.append(signal.raise_signal(signal.SIGINT))
 
-    result = examine(ask("rst", 3, 5, channel="fifo"), press_once)
+    result = model_check(build_problem("rst", 3, 5, channel="fifo"), press_once)
     assert (result.verdict, result.stopped, result.bounds.sends) == ("incomplete", "interrupted", 5)
 
 
 def test_time_spent_by_earlier_searches_counts_against_the_limit():
-    result = examine(replace(ask("rst", channel="fifo"), limits=Limits(seconds=600, spent=600)))
+    result = model_check(replace(build_problem("rst", channel="fifo"), limits=Limits(seconds=600, spent=600)))
     assert (result.verdict, result.stopped) == ("incomplete", "the time limit of 600 s was reached")
 
 
 @pytest.mark.parametrize(("model", "verdict"), [("rst", "holds"), ("null", "violated")])
 def test_a_scenario_has_the_same_local_states_and_verdicts_by_histories(model, verdict, tmp_path):
     (tmp_path / "script").write_text(SCRIPT)
-    question = ask(model, scenario=tmp_path / "script", properties=["CausalOrder", "Delivery"])
-    histories, states = (examine(replace(question, search=Search(engine))) for engine in ("histories", "states"))
+    question = build_problem(model, scenario=tmp_path / "script", properties=["CausalOrder", "Delivery"])
+    histories, states = (
+        model_check(replace(question, search=SearchOptions(engine))) for engine in ("histories", "states")
+    )
     assert verdicts(histories) == verdicts(states)
     assert (histories.verdict, histories.local_states) == (verdict, states.local_states)
 
@@ -77,4 +79,4 @@ def test_a_scenario_has_the_same_local_states_and_verdicts_by_histories(model, v
 def test_a_scripted_order_of_arrival_needs_global_states(tmp_path):
     (tmp_path / "script").write_text(SCRIPT + "arrive at 3: m3, m1\n")
     with pytest.raises(UsageError, match="scripted order of arrival"):
-        examine(replace(ask("rst", scenario=tmp_path / "script"), search=Search("histories")))
+        model_check(replace(build_problem("rst", scenario=tmp_path / "script"), search=SearchOptions("histories")))

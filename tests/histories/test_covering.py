@@ -9,31 +9,33 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.engine import all_states
+from precede.checker.engine import iter_states
 from precede.checker.engine.arrays import Array
 from precede.checker.engine.decoding import Decoder
-from precede.checker.engine.limits import Limits, Watch
+from precede.checker.engine.limits import LimitMonitor, Limits
 from precede.checker.engine.past_detail import FULL, LIGHT
-from precede.checker.engine.property_bits import UserJudge
+from precede.checker.engine.property_bits import PropertyMonitor
 from precede.checker.engine.space import StateSpace
 from precede.checker.histories.closure import Closure
 from precede.checker.loading import load_model
 
 
-def closed(calls: ModelCalls, bounds: Bounds, weight: int = FULL) -> tuple[Closure, Decoder, list[tuple[int, int]]]:
+def compute_closure(
+    calls: ModelCalls, bounds: Bounds, weight: int = FULL
+) -> tuple[Closure, Decoder, list[tuple[int, int]]]:
     """Return the closure, its decoder, and its (local state, packet) pairs in order of discovery."""
     space = StateSpace(calls, bounds, None, judge_facts=False)
     decoder = Decoder(space)
     met: list[tuple[int, int]] = []
-    enter = space.enter_receipts
+    enter = space.build_receipts
 
     def noting(pairs: Array) -> Array:
         met.extend(map(tuple, pairs.tolist()))
         return enter(pairs)
 
-    space.enter_receipts = noting  # type: ignore[method-assign]
-    with Watch(Limits(), None) as watch:
-        closure = Closure(space, UserJudge(decoder, ()), watch, weight)
+    space.build_receipts = noting  # type: ignore[method-assign]
+    with LimitMonitor(Limits(), None) as watch:
+        closure = Closure(space, PropertyMonitor(decoder, ()), watch, weight)
         closure.run()
     assert closure.complete
     return closure, decoder, met
@@ -42,14 +44,16 @@ def closed(calls: ModelCalls, bounds: Bounds, weight: int = FULL) -> tuple[Closu
 @pytest.mark.sweep("processes=3, sends=2-")
 @pytest.mark.parametrize("reading", ["", "KS-6c"])
 @pytest.mark.parametrize("bounds", [Bounds(3, 2), Bounds(2, 4), Bounds(3, 3, dests="unicast")])
-def test_the_pairs_that_meet_are_just_those_of_reachable_global_states(bounds: Bounds, reading: str) -> None:
+def test_the_closure_has_exactly_the_pairs_of_reachable_global_states(bounds: Bounds, reading: str) -> None:
     calls = ModelCalls(load_model("ks", [reading] if reading else []), bounds)
-    closure, decoder, met = closed(calls, bounds)
+    closure, decoder, met = compute_closure(calls, bounds)
     space = closure.space
-    locals_ = {(decoder.local(o), int(space.pasts.owner[space.locals.past[o]])): o for o in range(space.locals.size[0])}
-    packets = {decoder.packet(q): q for q in range(1, int(space.packets.size[0]))}
+    locals_ = {
+        (decoder.decode_local(o), int(space.pasts.owner[space.locals.past[o]])): o for o in range(space.locals.size[0])
+    }
+    packets = {decoder.decode_packet(q): q for q in range(1, int(space.packets.size[0]))}
     together = set()
-    for states, transit in all_states(calls, bounds):
+    for states, transit in iter_states(calls, bounds):
         for packet, past in transit:
             to = packet.to - 1
             together.add((locals_[states[to], to], packets[packet, past]))
@@ -58,8 +62,8 @@ def test_the_pairs_that_meet_are_just_those_of_reachable_global_states(bounds: B
 
 @pytest.mark.parametrize("weight", [FULL, LIGHT])
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
-def test_each_pair_is_met_once(model: str, weight: int) -> None:
+def test_each_pair_is_visited_once(model: str, weight: int) -> None:
     """With light pasts a packet may be discovered late, after other processes know its message."""
     bounds = Bounds(3, 3)
-    _, _, met = closed(ModelCalls(load_model(model, []), bounds), bounds, weight)
+    _, _, met = compute_closure(ModelCalls(load_model(model, []), bounds), bounds, weight)
     assert len(met) == len(set(met))

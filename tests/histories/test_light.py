@@ -12,20 +12,20 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.engine.decoding import Decoder
-from precede.checker.engine.limits import Limits, Watch
+from precede.checker.engine.limits import LimitMonitor, Limits
 from precede.checker.engine.past_detail import FULL, LIGHT
-from precede.checker.engine.property_bits import UserJudge
+from precede.checker.engine.property_bits import PropertyMonitor
 from precede.checker.engine.space import StateSpace
 from precede.checker.histories.closure import Closure
 from precede.checker.loading import load_model
 
 
-def seen_lightly(bounds: Bounds, weight: int) -> tuple[int, set[Any]]:
+def projected_local_states(bounds: Bounds, weight: int) -> tuple[int, set[Any]]:
     """Return the number of local states in the closure of RST, and their projections to light pasts: the model state,
     the known messages with their destinations, and those delivered here."""
     space = StateSpace(ModelCalls(load_model("rst", []), bounds), bounds, None, judge_facts=False)
-    with Watch(Limits(), None) as watch:
-        closure = Closure(space, UserJudge(Decoder(space), ()), watch, weight)
+    with LimitMonitor(Limits(), None) as watch:
+        closure = Closure(space, PropertyMonitor(Decoder(space), ()), watch, weight)
         closure.run()
     assert closure.complete
     chains: list[tuple[int, ...]] = [()]
@@ -51,11 +51,12 @@ def seen_lightly(bounds: Bounds, weight: int) -> tuple[int, set[Any]]:
     ],
     ids=str,
 )
-def test_light_pasts_meet_all_that_full_pasts_meet_and_little_more(
-    bounds: Bounds, light: int, full: int, excess: int
-) -> None:
+def test_light_pasts_cover_full_pasts_and_add_few_states(bounds: Bounds, light: int, full: int, excess: int) -> None:
     """With four processes, 24 of 26,660 local states combine pasts that agree only in the light abstraction."""
-    (light_count, met), (full_count, reached) = seen_lightly(bounds, LIGHT), seen_lightly(bounds, FULL)
+    (light_count, met), (full_count, reached) = (
+        projected_local_states(bounds, LIGHT),
+        projected_local_states(bounds, FULL),
+    )
     assert (light_count, full_count) == (light, full)
     assert reached <= met
     assert len(met - reached) == excess

@@ -14,23 +14,23 @@ from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.cli import run
 from precede.checker.engine import Limits, explore
-from precede.checker.engine.breadth_first import BreadthFirst
+from precede.checker.engine.breadth_first import BreadthFirstSearch
 from precede.checker.engine.decoding import Decoder
-from precede.checker.engine.limits import Watch
-from precede.checker.engine.property_bits import UserJudge
+from precede.checker.engine.limits import LimitMonitor
+from precede.checker.engine.property_bits import PropertyMonitor
 from precede.checker.engine.space import StateSpace
 from precede.checker.errors import USAGE
-from precede.checker.exploration import examine
-from precede.checker.histories import explore_histories, why_not
-from precede.checker.histories.protocol import ENDLESS, ProtocolClosure
+from precede.checker.exploration import model_check
+from precede.checker.histories import explain_unsupported, explore_histories
+from precede.checker.histories.protocol import ENDLESS_REASON, TransmissionClosure
 from precede.checker.loading import LoadedModel, load_model
-from precede.checker.question import Question
+from precede.checker.question import Problem
 from precede.checker.run import Run
 from precede.models import Message, Model, Packet, Signal, Step
 from precede.models.catalog import CATALOG
-from slow_cases import quick
+from slow_cases import sweep_except
 
-LOCAL = ("CausalOrder", "NoNeedlessDelay", "Integrity")
+LOCAL_PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity")
 
 
 def calls_of(model: str, bounds: Bounds, *options: str) -> ModelCalls:
@@ -51,13 +51,13 @@ SLOW = (("ks-lookahead", "KS-3a"), ("ks@interleaved",))
 
 
 @pytest.mark.parametrize(
-    ("model", "bounds"), quick(CASES, lambda case: case[1].dests != "unicast" and case[0] not in SLOW)
+    ("model", "bounds"), sweep_except(CASES, lambda case: case[1].dests != "unicast" and case[0] not in SLOW)
 )
 def test_local_states_packets_and_verdicts_are_those_of_the_state_engine(
     model: tuple[str, ...], bounds: Bounds
 ) -> None:
     calls = calls_of(model[0], bounds, *model[1:])
-    asked = (*LOCAL, "Minimality") if calls.has_facts() else LOCAL
+    asked = (*LOCAL_PROPERTIES, "Minimality") if calls.has_facts() else LOCAL_PROPERTIES
     states, histories = explore(calls, bounds, ()), explore_histories(calls, bounds, asked)
     assert histories.complete
     assert (histories.local_states, histories.packets) == (states.local_states, states.packets)
@@ -85,65 +85,65 @@ LOCAL_MODELS = [name for name, model in CATALOG.items() if not model.direct and 
     "lamport",
 )
 @pytest.mark.parametrize("name", LOCAL_MODELS)
-def test_every_model_of_the_catalogue_gets_what_runs_reach_or_is_left_undecided(name: str) -> None:
+def test_every_built_in_model_is_explored_exactly_or_left_undecided(name: str) -> None:
     """Undecided are the models whose token circulates for ever, and one that acknowledges every retransmission."""
     for bounds in (Bounds(3, 2, dests=CATALOG[name].load), Bounds(2, 3, dests=CATALOG[name].load)):
         calls = calls_of(name, bounds)
-        if why_not(calls, bounds) is not None:
+        if explain_unsupported(calls, bounds) is not None:
             continue
-        histories = explore_histories(calls, bounds, LOCAL)
+        histories = explore_histories(calls, bounds, LOCAL_PROPERTIES)
         if name.startswith("serialised") or name == "birman-joseph-stable":
-            assert histories.stopped == ENDLESS
+            assert histories.stopped == ENDLESS_REASON
             continue
         states = explore(calls, bounds, ())
         assert (histories.local_states, histories.packets) == (states.local_states, states.packets)
-        judged = {p.name: p.verdict for p in explore(calls, bounds, LOCAL).properties}
+        judged = {p.name: p.verdict for p in explore(calls, bounds, LOCAL_PROPERTIES).properties}
         assert {p.name: p.verdict for p in histories.properties} == judged
 
 
-def met(calls: ModelCalls, bounds: Bounds) -> set[Any]:
+def closure_pairs(calls: ModelCalls, bounds: Bounds) -> set[Any]:
     """Return the closure's pairs of a process state and a packet in transit to it, as Python values."""
     space = StateSpace(calls, bounds, None, judge_facts=False)
     decoder = Decoder(space)
-    with Watch(Limits(), None) as watch:
-        closure = ProtocolClosure(space, UserJudge(decoder, ()), watch)
+    with LimitMonitor(Limits(), None) as watch:
+        closure = TransmissionClosure(space, PropertyMonitor(decoder, ()), watch)
         closure.run()
     assert closure.complete
     keys = space.known_steps.keys[space.known_steps.keys != 0]
     return {
-        (decoder.local(o), decoder.held(o), decoder.transit(q))
+        (decoder.decode_local(o), decoder.decode_held(o), decoder.decode_transit(q))
         for o, q in ((int(key >> np.uint64(32)) - 1, int(key & np.uint64(0xFFFFFFFF))) for key in keys)
     }
 
 
-def together(calls: ModelCalls, bounds: Bounds) -> set[Any]:
+def reachable_pairs(calls: ModelCalls, bounds: Bounds) -> set[Any]:
     """Return the same pairs for all reachable global states."""
     space = StateSpace(calls, bounds, None, judge_facts=False)
     decoder = Decoder(space)
     pairs = set()
-    with Watch(Limits(), None) as watch:
-        search = BreadthFirst(space, decoder, UserJudge(decoder, ()), watch, [])
+    with LimitMonitor(Limits(), None) as watch:
+        search = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [])
         for level in search.levels():
             for rows in level:
                 for row in rows:
-                    pairs |= {(int(row[space.packets.to[q]]), q) for q in decoder.in_transit(row)}
-    return {(decoder.local(o), decoder.held(o), decoder.transit(q)) for o, q in pairs}
+                    pairs |= {(int(row[space.packets.to[q]]), q) for q in decoder.packet_numbers(row)}
+    return {(decoder.decode_local(o), decoder.decode_held(o), decoder.decode_transit(q)) for o, q in pairs}
 
 
 @pytest.mark.parametrize(("model", "bounds"), CASES, ids=str)
-def test_the_pairs_that_meet_are_just_those_of_reachable_global_states(model: tuple[str, ...], bounds: Bounds) -> None:
+def test_the_closure_has_exactly_the_pairs_of_reachable_global_states(model: tuple[str, ...], bounds: Bounds) -> None:
     calls = calls_of(model[0], bounds, *model[1:])
-    assert met(calls, bounds) == together(calls, bounds)
+    assert closure_pairs(calls, bounds) == reachable_pairs(calls, bounds)
 
 
 @pytest.mark.parametrize(
     ("model", "properties"),
     [
-        (("sa", "K=1", "SA-6b"), LOCAL),
-        (("ks-lookahead", "KS-3a"), LOCAL),
-        (("rst@oldest",), LOCAL),
-        pytest.param(("rst@oldest", "RST-1b"), LOCAL, marks=pytest.mark.sweep),
-        (("mattern-fuenfrocken",), LOCAL),
+        (("sa", "K=1", "SA-6b"), LOCAL_PROPERTIES),
+        (("ks-lookahead", "KS-3a"), LOCAL_PROPERTIES),
+        (("rst@oldest",), LOCAL_PROPERTIES),
+        pytest.param(("rst@oldest", "RST-1b"), LOCAL_PROPERTIES, marks=pytest.mark.sweep),
+        (("mattern-fuenfrocken",), LOCAL_PROPERTIES),
     ],
     ids=str,
 )
@@ -187,10 +187,10 @@ class Twins(Model):
         return Step(state + 1)
 
 
-def test_of_equal_signals_each_is_received_once() -> None:
+def test_each_of_two_equal_signals_is_received_once() -> None:
     bounds = Bounds(2, 2)
     calls = ModelCalls(LoadedModel("twins", Twins(), {}, True), bounds)
-    assert met(calls, bounds) == together(calls, bounds)
+    assert closure_pairs(calls, bounds) == reachable_pairs(calls, bounds)
     histories, states = explore_histories(calls, bounds, ()), explore(calls, bounds, ())
     assert (histories.local_states, histories.packets) == (states.local_states, states.packets)
 
@@ -205,9 +205,11 @@ class Restless(Twins):
         return Step(state, (Signal(signal.to, signal.sender, "ball"),))
 
 
-def test_what_goes_on_for_ever_is_left_undecided() -> None:
+def test_an_endless_exchange_of_signals_is_left_undecided() -> None:
     bounds = Bounds(2, 1)
-    result = explore_histories(ModelCalls(LoadedModel("restless", Restless(), {}, True), bounds), bounds, LOCAL)
+    result = explore_histories(
+        ModelCalls(LoadedModel("restless", Restless(), {}, True), bounds), bounds, LOCAL_PROPERTIES
+    )
     assert {p.verdict for p in result.properties} == {"incomplete"}
     assert result.stopped is not None and "again and again" in result.stopped
 
@@ -244,6 +246,6 @@ def test_a_process_that_may_go_on_without_delivering_is_left_to_the_state_engine
 
 def test_auto_takes_the_state_engine_and_joint_steps_are_refused(capsys: pytest.CaptureFixture[str]) -> None:
     bounds = Bounds(3, 2)
-    assert examine(Question(calls_of("ks-lookahead", bounds), bounds, ("CausalOrder",))).engine == "states"
+    assert model_check(Problem(calls_of("ks-lookahead", bounds), bounds, ("CausalOrder",))).engine == "states"
     assert run(["check", "ks-dynamic", "--sends", "2", "--engine", "histories"]) == USAGE
     assert "joint steps" in capsys.readouterr().err

@@ -19,10 +19,10 @@ from precede.checker.cli import run
 from precede.checker.engine import Limits, explore
 from precede.checker.engine.past_detail import FULL, LIGHT
 from precede.checker.errors import ModelError, UsageError
-from precede.checker.exploration import examine
+from precede.checker.exploration import model_check
 from precede.checker.histories import explore_histories, label_coverage
 from precede.checker.loading import load_model
-from precede.checker.question import Question, Search
+from precede.checker.question import Problem, SearchOptions
 
 TWO_WAYS = '''
 """Process 1 sends in two ways that leave it in the same state. 2 takes only the first; 3, once 2 has told it of that,
@@ -123,25 +123,25 @@ def rules(tmp_path: Path) -> Path:
     return path
 
 
-def answer(capsys: pytest.CaptureFixture[str], *arguments: str) -> dict[str, Any]:
+def run_for_json(capsys: pytest.CaptureFixture[str], *arguments: str) -> dict[str, Any]:
     run(["check", *arguments, "--json", "-"])
     document: dict[str, Any] = json.loads(capsys.readouterr().out)
     return document
 
 
-def test_with_two_ways_to_send_the_closure_holds_more_than_runs_and_says_so(
+def test_nondeterministic_sends_give_an_over_approximation_and_a_note(
     two_ways: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     asked = [f"{two_ways}:TwoWays", "--sends", "2", "--property", f"{two_ways}:never_wrong", "--property", "Minimality"]
-    histories = answer(capsys, *asked, "--engine", "histories")
-    states = answer(capsys, *asked, "--engine", "states")
+    histories = run_for_json(capsys, *asked, "--engine", "histories")
+    states = run_for_json(capsys, *asked, "--engine", "states")
     assert histories["local_states"] > states["local_states"]
     assert any("several copies" in note and "counts may be too large" in note for note in histories["notes"])
     assert histories["properties"][f"{two_ways}:never_wrong"]["verdict"] == "incomplete"
     assert states["properties"][f"{two_ways}:never_wrong"]["verdict"] == "holds"
 
 
-def test_what_is_left_open_is_named_where_nothing_stopped_the_search(
+def test_an_undecided_property_is_named_after_a_finished_search(
     two_ways: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     name = f"{two_ways}:never_wrong"
@@ -161,10 +161,8 @@ def test_a_labelled_step_that_no_run_takes_counts_as_never_taken(two_ways: Path)
 
 
 @pytest.mark.parametrize("drawn", [0, 40])
-def test_labelled_steps_of_runs_are_found_by_drawn_runs_and_by_those_of_the_sends(
-    drawn: int, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(label_coverage, "DRAWN", drawn)
+def test_labelled_steps_are_confirmed_with_and_without_random_runs(drawn: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(label_coverage, "MAX_RANDOM_RUNS", drawn)
     bounds = Bounds(3, 3)
     result = explore_histories(ModelCalls(load_model("rst"), bounds), bounds, ("CausalOrder",))
     assert result.pasts == "light" and result.labels is not None
@@ -179,14 +177,14 @@ def test_labelled_steps_of_runs_are_found_by_drawn_runs_and_by_those_of_the_send
 def test_the_calls_of_confirmations_and_of_an_earlier_closure_are_not_counted() -> None:
     bounds = Bounds(3, 4)
     calls = ModelCalls(load_model("ks"), bounds)
-    result = examine(Question(calls, bounds, ("CausalOrder",), search=Search("histories")))
+    result = model_check(Problem(calls, bounds, ("CausalOrder",), search=SearchOptions("histories")))
     states = explore(ModelCalls(load_model("ks"), bounds), bounds, ("CausalOrder",))
     assert result.pasts == "full" and result.labels == states.labels
 
 
 def test_each_of_several_properties_of_the_user_is_confirmed(rules: Path, capsys: pytest.CaptureFixture[str]) -> None:
     own = [word for name in ("fine", "never_sent") for word in ("--property", f"{rules}:{name}")]
-    found = answer(capsys, "rst", "--sends", "2", "--engine", "histories", *own)["properties"]
+    found = run_for_json(capsys, "rst", "--sends", "2", "--engine", "histories", *own)["properties"]
     assert [item["verdict"] for item in found.values()] == ["holds", "violated"]
     assert found[f"{rules}:never_sent"]["trace_length"] == 1
 
@@ -195,22 +193,22 @@ def test_counterexamples_with_more_sends_and_fewer_steps_are_found(
     rules: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asked = ["rst", "--sends", "3", "--dests", "unicast", "--engine", "histories", "--property", f"{rules}:few"]
-    assert answer(capsys, *asked)["properties"][f"{rules}:few"]["trace_length"] == 3
+    assert run_for_json(capsys, *asked)["properties"][f"{rules}:few"]["trace_length"] == 3
     run(["check", *asked])
     assert "shortest counterexample" in capsys.readouterr().out
-    monkeypatch.setattr(exploration, "SHORTER", 0)
+    monkeypatch.setattr(exploration, "MAX_SHORTENING_STATES", 0)
     run(["check", *asked])
     said = capsys.readouterr().out
     assert "4 steps" in said and "shortest" not in said
 
 
-def test_pasts_that_do_not_tell_what_is_asked_are_refused() -> None:
+def test_light_pasts_are_refused_for_minimality() -> None:
     bounds = Bounds(3, 2)
     with pytest.raises(UsageError, match="light pasts do not decide these properties"):
         explore_histories(ModelCalls(load_model("ks", ["KS-6c"]), bounds), bounds, ("Minimality",), weight=LIGHT)
 
 
-def test_a_call_that_fails_and_is_in_no_run_is_not_held_against_the_model(
+def test_an_error_in_an_unreachable_call_is_not_blamed_on_the_model(
     two_ways: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     asked = ["check", f"{two_ways}:Sure", "--sends", "2", "--property", "Integrity"]
@@ -223,19 +221,21 @@ def test_a_call_that_fails_and_is_in_no_run_is_not_held_against_the_model(
 
 
 @pytest.mark.sweep
-def test_a_call_that_fails_with_light_pasts_only_is_in_no_run(tmp_path: Path) -> None:
+def test_an_error_only_under_light_pasts_leads_to_full_pasts(tmp_path: Path) -> None:
     path = tmp_path / "sure.py"
     path.write_text(SURE_OF_KS, encoding="utf-8")
     bounds = Bounds(3, 4)
-    result = examine(
-        Question(ModelCalls(load_model(f"{path}:Sure"), bounds), bounds, ("CausalOrder",), search=Search("histories"))
+    result = model_check(
+        Problem(
+            ModelCalls(load_model(f"{path}:Sure"), bounds), bounds, ("CausalOrder",), search=SearchOptions("histories")
+        )
     )
     assert (result.verdict, result.pasts) == ("holds", "full")
     with pytest.raises(ModelError, match="out of order"):
         explore_histories(ModelCalls(load_model(f"{path}:Sure"), bounds), bounds, ("CausalOrder",), weight=LIGHT)
 
 
-def test_what_was_met_before_a_limit_is_confirmed() -> None:
+def test_a_violation_found_before_a_limit_is_confirmed() -> None:
     bounds = Bounds(3, 6)
     calls = ModelCalls(load_model("rst", ["RST-1b"]), bounds)
     result = explore_histories(calls, bounds, ("CausalOrder", "Integrity"), limits=Limits(states=2000))

@@ -13,7 +13,7 @@ from precede.checker.loading import LoadedModel, load_model
 from precede.models import Message, Model, Packet, Step
 
 
-def stood_for(notes: tuple[str, ...]) -> int:
+def represented_states(notes: tuple[str, ...]) -> int:
     text = next(note for note in notes if note.startswith("by symmetry"))
     return int(text.split("stands for ")[1].split(" ")[0].replace(",", ""))
 
@@ -29,14 +29,14 @@ def stood_for(notes: tuple[str, ...]) -> int:
     ],
     ids=str,
 )
-def test_what_is_kept_stands_for_all_that_is_met_without_symmetry(
+def test_the_reduced_search_represents_all_states_of_the_full_search(
     model: str, bounds: Bounds, asked: tuple[str, ...]
 ) -> None:
     calls = ModelCalls(load_model(model), bounds)
     whole = explore_histories(calls, bounds, asked)
     kept = explore_histories(calls, bounds, asked, by_symmetry=True)
     assert whole.local_states and kept.local_states and kept.local_states < whole.local_states
-    assert stood_for(kept.notes) == whole.local_states
+    assert represented_states(kept.notes) == whole.local_states
     assert [p.verdict for p in kept.properties] == [p.verdict for p in whole.properties]
 
 
@@ -64,7 +64,7 @@ def test_broken_readings_are_found_with_runs_of_the_same_length(model: str, read
 @pytest.mark.parametrize(
     ("model", "reading"), [("rst", "RST-5b"), pytest.param("ks", "KS-6c", marks=pytest.mark.sweep)]
 )
-def test_readings_that_take_destinations_in_the_order_of_their_numbers_are_refused(model: str, reading: str) -> None:
+def test_readings_that_order_destinations_by_number_are_refused(model: str, reading: str) -> None:
     bounds = Bounds(3, 3)
     with pytest.raises(UsageError, match="--symmetry does not apply"):
         explore_histories(
@@ -95,6 +95,6 @@ def test_a_model_that_tells_processes_apart_is_noticed() -> None:
         explore_histories(calls, bounds, ("CausalOrder",), by_symmetry=True)
 
 
-def test_where_symmetry_cannot_be_used_it_is_said(capsys) -> None:
+def test_symmetry_is_refused_for_semantic_order(capsys) -> None:
     assert run(["check", "gk", "--channel", "unordered", "--sends", "2", "--symmetry"]) == USAGE
     assert "--symmetry does not apply" in capsys.readouterr().err

@@ -43,7 +43,7 @@ def test_no_algorithm_orders_by_arrivals(inner: Model, bounds: dict[str, Any]) -
 
 
 @pytest.mark.sweep
-def test_a_process_that_neither_sends_nor_delivers_while_a_packet_waits_keeps_both_orders() -> None:
+def test_blocking_while_a_packet_waits_does_not_order_by_arrivals() -> None:
     """With X-6c a process sends only when what has arrived could be delivered, which does not deliver it."""
     model = Arrivals(KS(), wait="c")
     found = explored(model, processes=3, sends=2)
@@ -51,15 +51,15 @@ def test_a_process_that_neither_sends_nor_delivers_while_a_packet_waits_keeps_bo
 
 
 @pytest.mark.sweep
-def test_the_record_does_not_change_what_the_model_does() -> None:
+def test_recording_arrivals_does_not_change_the_models_states() -> None:
     plain, recorded = (explored(model, processes=3, sends=2) for model in (buffered(KS()), Arrivals(KS())))
-    assert {shown(local.state) for state in plain.states for local in state.locals} == {
-        shown(local.state.plain)  # type: ignore[attr-defined]
+    assert {state_and_buffer(local.state) for state in plain.states for local in state.locals} == {
+        state_and_buffer(local.state.plain)  # type: ignore[attr-defined]
         for state in recorded.states
         for local in state.locals
     }
 
 
-def shown(state: Any) -> tuple[Any, tuple[Message, ...]]:
+def state_and_buffer(state: Any) -> tuple[Any, tuple[Message, ...]]:
     """The inner state, and the messages in the buffer."""
     return state.process, tuple(packet.message for packet in state.buffer)

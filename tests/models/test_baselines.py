@@ -16,22 +16,22 @@ from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.engine import explore
 from precede.checker.loading import load_model
-from precede.checker.properties import BUILT_IN
+from precede.checker.properties import LOCAL_PROPERTIES
 from precede.checker.result import Result
 from reference_explorer import ReferenceExplorer
-from slow_cases import quick
+from slow_cases import sweep_except
 
 Shortest = dict[str, int]
 """Property -> the number of steps of a shortest run that violates it."""
 
-ALL_ORDERED = {"multicast": (8_757, 17_634), "broadcast": (1_085, 2_424)}
+CAUSAL_ORDER_COUNTS = {"multicast": (8_757, 17_634), "broadcast": (1_085, 2_424)}
 """Distinct states and transitions when every delivery is made exactly when causal order allows it."""
 
 NO_FACTS = ("rst", "ses", "bss")
 
 
 @cache
-def explored(spec: str, **bound: Any) -> Result:
+def explore_spec(spec: str, **bound: Any) -> Result:
     """The result of "model" or "model reading reading", at 3 processes and 3 sends of its widest load by default.
 
     A search that ends because everything is violated is repeated without properties, for the counts.
@@ -40,14 +40,14 @@ def explored(spec: str, **bound: Any) -> Result:
     loaded = load_model(name, readings)
     bounds = Bounds(**({"processes": 3, "sends": 3, "dests": loaded.model.load} | bound))
     calls = ModelCalls(loaded, bounds)
-    result = explore(calls, bounds, BUILT_IN)
+    result = explore(calls, bounds, LOCAL_PROPERTIES)
     if result.complete:
         return result
     whole = explore(calls, bounds, ())
     return replace(whole, properties=result.properties)
 
 
-def violated(result: Result) -> Shortest:
+def counterexample_lengths(result: Result) -> Shortest:
     return {p.name: p.trace_length for p in result.properties if p.trace_length is not None}
 
 
@@ -91,15 +91,15 @@ def test_three_processes_three_sends_of_the_widest_load(
     spec: str, own_counts: tuple[int, int] | None, shortest: Shortest
 ) -> None:
     """Where no counts are given, they are those of causal order itself."""
-    found = explored(spec)
+    found = explore_spec(spec)
     load = load_model(spec.split()[0]).model.load
-    assert counts(found) == (own_counts or ALL_ORDERED[load])
-    assert violated(found) == shortest
+    assert counts(found) == (own_counts or CAUSAL_ORDER_COUNTS[load])
+    assert counterexample_lengths(found) == shortest
     judged = {p.name for p in found.properties if p.verdict != "not applicable"}
     assert ("Minimality" in judged) == (spec.split()[0] not in NO_FACTS)
 
 
-AGREEMENTS = [(spec, "forbidden") for spec, _, _ in VERDICTS] + [
+CROSS_CHECK_CASES = [(spec, "forbidden") for spec, _, _ in VERDICTS] + [
     (spec, self_addressed)
     for spec in ("null", "oracle", "ses", "prs PRS-1b", "prs PRS-1d", "bss", "bss BSS-1b", "bss BSS-1c", "kimkim")
     for self_addressed in ("network", "at-send")
@@ -112,7 +112,7 @@ SLOW += [(spec, "at-send") for spec in ("bss", "oracle", "prs PRS-1d", "bss BSS-
 
 
 @pytest.mark.sweep("kimkim-forbidden")
-@pytest.mark.parametrize(("spec", "self_addressed"), quick(AGREEMENTS, lambda case: case not in SLOW))
+@pytest.mark.parametrize(("spec", "self_addressed"), sweep_except(CROSS_CHECK_CASES, lambda case: case not in SLOW))
 def test_the_engine_agrees_with_the_reference_explorer(spec: str, self_addressed: str) -> None:
     name, *readings = spec.split()
     loaded = load_model(name, readings)
@@ -120,9 +120,11 @@ def test_the_engine_agrees_with_the_reference_explorer(spec: str, self_addressed
     processes, sends = (3, 3) if broadcast and self_addressed != "network" else (2, 3)
     bounds = Bounds(processes, sends, dests=loaded.model.load, self_addressed=self_addressed)
     found = ReferenceExplorer(loaded.model, bounds).explore()
-    result = explored(spec, processes=processes, sends=sends, self_addressed=self_addressed)
+    result = explore_spec(spec, processes=processes, sends=sends, self_addressed=self_addressed)
     assert (*counts(result), result.depth) == (len(found.states), found.transitions, found.depth)
-    assert violated(result) == {name: steps for name, steps in found.violated.items() if name in BUILT_IN}
+    assert counterexample_lengths(result) == {
+        name: steps for name, steps in found.violated.items() if name in LOCAL_PROPERTIES
+    }
 
 
 @pytest.mark.parametrize(
@@ -145,16 +147,16 @@ def test_the_engine_agrees_with_the_reference_explorer(spec: str, self_addressed
     ],
     ids=str,
 )
-def test_correct_baselines_have_the_states_of_the_oracle_at_every_bound_of_their_load(bound: dict[str, Any]) -> None:
-    oracle = explored("oracle", **bound)
+def test_correct_baselines_have_the_same_state_counts_as_the_oracle(bound: dict[str, Any]) -> None:
+    oracle = explore_spec("oracle", **bound)
     own = bound.get("self_addressed") == "at-send"
     specs = ["ses", "ses SES-2b", *(["prs PRS-1b", "prs PRS-1c", "prs PRS-1d"] if own else ["prs", "prs PRS-3d"])]
     specs += ["bss", "kimkim", "kimkim KK-1b"] if bound["dests"] == "broadcast" else []
-    assert violated(oracle) == {}
+    assert counterexample_lengths(oracle) == {}
     for spec in specs:
-        found = explored(spec, **bound)
+        found = explore_spec(spec, **bound)
         assert (spec, *counts(found), found.depth) == (spec, *counts(oracle), oracle.depth)
-        assert set(violated(found)) <= {"Minimality"}
+        assert set(counterexample_lengths(found)) <= {"Minimality"}
 
 
 @pytest.mark.parametrize(
@@ -173,20 +175,20 @@ def test_correct_baselines_have_the_states_of_the_oracle_at_every_bound_of_their
 )
 def test_own_copies_through_the_network(spec: str, shortest: Shortest) -> None:
     """The sender's clock and counts already contain a message whose own copy is still in transit."""
-    found = explored(spec, processes=2, self_addressed="network")
-    assert {name: steps for name, steps in violated(found).items() if name != "Minimality"} == shortest
+    found = explore_spec(spec, processes=2, self_addressed="network")
+    assert {name: steps for name, steps in counterexample_lengths(found).items() if name != "Minimality"} == shortest
 
 
-def test_an_own_copy_of_bss_that_is_tested_at_the_send_waits_as_in_the_network() -> None:
-    at_send, network = (explored("bss BSS-1c", processes=2, self_addressed=own) for own in ("at-send", "network"))
-    assert counts(at_send) == counts(network) and violated(at_send)["Delivery"] == 2
+def test_bss_1c_delays_its_own_copy_alike_at_the_send_and_in_the_network() -> None:
+    at_send, network = (explore_spec("bss BSS-1c", processes=2, self_addressed=own) for own in ("at-send", "network"))
+    assert counts(at_send) == counts(network) and counterexample_lengths(at_send)["Delivery"] == 2
 
 
 @pytest.mark.parametrize(
     ("load", "in_state", "in_copy"),
-    quick([("broadcast", 4, 5), ("multicast", 4, 5), ("unicast", 6, 7)], lambda case: case[0] == "broadcast"),
+    sweep_except([("broadcast", 4, 5), ("multicast", 4, 5), ("unicast", 6, 7)], lambda case: case[0] == "broadcast"),
 )
-def test_prs_is_optimal_in_no_load_per_state_and_copy(load: str, in_state: int, in_copy: int) -> None:
+def test_prs_keeps_redundant_facts_under_every_workload(load: str, in_state: int, in_copy: int) -> None:
     """PRS-5: in broadcast a covered pair stays in CB from 4 steps on, in unicast from 6 steps on."""
     bounds = Bounds(processes=3, sends=3 if load != "unicast" else 4, dests=load)
     found = ReferenceExplorer(load_model("prs", ["PRS-4b"]).model, bounds).explore()
@@ -195,8 +197,8 @@ def test_prs_is_optimal_in_no_load_per_state_and_copy(load: str, in_state: int, 
 
 
 @pytest.mark.parametrize("model", ["ses", "bss", "prs", "kimkim"])
-def test_every_step_runs_every_wait_is_entered_and_every_rewriting_step_changes_something(model: str) -> None:
-    labels = {count.label: count for count in explored(model).labels or ()}
+def test_every_labelled_step_is_executed_and_has_an_effect(model: str) -> None:
+    labels = {count.label: count for count in explore_spec(model).labels or ()}
     assert [label for label, count in labels.items() if not count.fired] == []
     assert labels["d1"].waited
     assert [label for label, count in labels.items() if count.changed == 0] == []

@@ -19,8 +19,8 @@ from precede.checker.result import Event, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.run import ImpossibleStep, Run
 from precede.models.catalog import CATALOG
 
-PROCESSES, SENDS, MOST_STEPS = 8, 40, 3000
-FEW: dict[str, dict[str, Any]] = {
+PROCESSES, SENDS, MAX_STEPS = 8, 40, 3000
+SMALLER_BOUNDS: dict[str, dict[str, Any]] = {
     # the groups or zones of eight processes would be too many, or their protocol packets
     "mostefaoui-raynal": {"processes": 3},
     "bss-groups": {"processes": 4},
@@ -30,9 +30,9 @@ FEW: dict[str, dict[str, Any]] = {
 }
 
 
-def machine(name: str, *also: str) -> type[RuleBasedStateMachine]:
+def make_state_machine(name: str, *also: str) -> type[RuleBasedStateMachine]:
     loaded = load_model(name)
-    size = {"processes": PROCESSES, "sends": SENDS} | FEW.get(name, {})
+    size = {"processes": PROCESSES, "sends": SENDS} | SMALLER_BOUNDS.get(name, {})
     bounds = Bounds(dests=loaded.model.load, channel=loaded.model.channel, **size)
     claims = {claim for claim in type(loaded.model).claims if claim in ("CausalOrder", "Integrity")}
     claims |= set(also)
@@ -82,7 +82,7 @@ def machine(name: str, *also: str) -> type[RuleBasedStateMachine]:
             """Drive the run to its end: then everything is delivered."""
             if "Delivery" not in type(loaded.model).claims:
                 return
-            for _ in range(MOST_STEPS):
+            for _ in range(MAX_STEPS):
                 if not self.run.undelivered():
                     return
                 moved = any([self.receive_one(t) for t in list(self.run.in_transit.values())])
@@ -93,7 +93,7 @@ def machine(name: str, *also: str) -> type[RuleBasedStateMachine]:
     return Drawn
 
 
-DRAWN = settings(
+HYPOTHESIS_SETTINGS = settings(
     max_examples=2,
     stateful_step_count=100,
     deadline=None,
@@ -130,10 +130,12 @@ DRAWN = settings(
     "jang",
 )
 @pytest.mark.parametrize("name", CATALOG)
-def test_a_drawn_run_of_many_processes_keeps_what_the_model_claims(name: str) -> None:
-    run_state_machine_as_test(machine(name), settings=DRAWN)
+def test_random_runs_of_many_processes_satisfy_the_claimed_properties(name: str) -> None:
+    run_state_machine_as_test(make_state_machine(name), settings=HYPOTHESIS_SETTINGS)
 
 
-def test_the_drawn_runs_are_long_enough_to_break_a_model_without_control_information() -> None:
+def test_random_runs_find_the_violation_of_the_null_model() -> None:
     with pytest.raises(AssertionError, match="CausalOrder"):
-        run_state_machine_as_test(machine("null", "CausalOrder"), settings=settings(DRAWN, max_examples=4))
+        run_state_machine_as_test(
+            make_state_machine("null", "CausalOrder"), settings=settings(HYPOTHESIS_SETTINGS, max_examples=4)
+        )

@@ -10,19 +10,19 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.models import Message, Packet, Signal, Step
 from precede.models.birman_joseph_stable import BirmanJosephStable, BirmanJosephStableState
-from reference_explorer import Found, ReferenceExplorer
+from reference_explorer import ReferenceExplorer, StateGraph
 
 MODEL = BirmanJosephStable()
 TO_3, TO_2, ANSWER = Message(1, 1, frozenset({3})), Message(1, 2, frozenset({2})), Message(2, 1, frozenset({3}))
 """1 sends to 3, then to 2; 2, which has delivered that, sends to 3."""
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
 
-def explored(model: BirmanJosephStable, **bounds: Any) -> tuple[ReferenceExplorer, Found]:
+def explore_model(model: BirmanJosephStable, **bounds: Any) -> tuple[ReferenceExplorer, StateGraph]:
     naive = ReferenceExplorer(model, Bounds(**bounds))
     return naive, naive.explore(50_000)
 
@@ -31,29 +31,29 @@ def in_buffer(state: BirmanJosephStableState) -> dict[Message, frozenset[int]]:
     return {held.message: held.at for held in state.BUF}
 
 
-def test_what_a_packet_contains_is_acknowledged_and_then_forgotten_by_who_sent_it() -> None:
-    first = one(MODEL.send(MODEL.start(1, 3), TO_3))
-    received = one(MODEL.receive(MODEL.start(3, 3), first.packets[0]))
+def test_acknowledged_messages_leave_the_senders_buffer() -> None:
+    first = single_step(MODEL.send(MODEL.start(1, 3), TO_3))
+    received = single_step(MODEL.receive(MODEL.start(3, 3), first.packets[0]))
     assert received.delivered == (TO_3,)
     [ack] = received.packets
     assert (ack.sender, ack.to, [m.message for m in ack.control]) == (3, 1, [TO_3])
     assert isinstance(ack, Signal)
     assert in_buffer(received.state) == {}
     assert in_buffer(first.state) == {TO_3: {1}}
-    assert in_buffer(one(MODEL.signal(first.state, ack)).state) == {}
-    assert one(MODEL.receive(received.state, first.packets[0])).delivered == ()
+    assert in_buffer(single_step(MODEL.signal(first.state, ack)).state) == {}
+    assert single_step(MODEL.receive(received.state, first.packets[0])).delivered == ()
 
 
-def relayed() -> tuple[Any, Packet]:
+def relay_state_and_packet() -> tuple[Any, Packet]:
     """Process 2, which has got both messages of 1 in one packet, and that packet."""
-    state = one(MODEL.send(MODEL.start(1, 3), TO_3)).state
-    packet = one(MODEL.send(state, TO_2)).packets[0]
+    state = single_step(MODEL.send(MODEL.start(1, 3), TO_3)).state
+    packet = single_step(MODEL.send(state, TO_2)).packets[0]
     assert isinstance(packet, Packet)
-    return one(MODEL.receive(MODEL.start(2, 3), packet)).state, packet
+    return single_step(MODEL.receive(MODEL.start(2, 3), packet)).state, packet
 
 
-def test_a_process_keeps_what_passed_through_it_and_may_send_it_again() -> None:
-    state, packet = relayed()
+def test_a_process_buffers_piggybacked_messages_and_may_retransmit_them() -> None:
+    state, packet = relay_state_and_packet()
     assert in_buffer(state) == {TO_3: {1, 2}}
     [again] = MODEL.internal(state)
     assert again.name == "send 1.1 to 3 again"
@@ -63,21 +63,21 @@ def test_a_process_keeps_what_passed_through_it_and_may_send_it_again() -> None:
     assert list(BirmanJosephStable(repeats=0).internal(state)) == []
 
 
-def test_what_was_sent_again_is_forgotten_with_its_message() -> None:
-    state, _ = relayed()
+def test_the_retransmission_record_is_dropped_with_its_message() -> None:
+    state, _ = relay_state_and_packet()
     [again] = MODEL.internal(state)
     assert again.state.again == ((1, 1, 3),)
-    received = one(MODEL.receive(MODEL.start(3, 3), again.packets[0]))
+    received = single_step(MODEL.receive(MODEL.start(3, 3), again.packets[0]))
     [ack] = received.packets
-    after = one(MODEL.signal(again.state, ack)).state
+    after = single_step(MODEL.signal(again.state, ack)).state
     assert (after.BUF, after.again) == (frozenset(), ())
 
 
-def test_a_message_sent_again_comes_after_those_before_it_only() -> None:
+def test_a_retransmission_piggybacks_only_earlier_messages() -> None:
     """2 sends to 3 twice: what is sent again has the messages before it, not those after it."""
-    state, _ = relayed()
-    state = one(MODEL.send(state, ANSWER)).state
-    state = one(MODEL.send(state, Message(2, 2, frozenset({3})))).state
+    state, _ = relay_state_and_packet()
+    state = single_step(MODEL.send(state, ANSWER)).state
+    state = single_step(MODEL.send(state, Message(2, 2, frozenset({3})))).state
     contained = {s.name: [m.message[:2] for m in s.packets[0].control] for s in MODEL.internal(state)}
     assert contained == {
         "send 1.1 to 3 again": [(1, 1)],
@@ -86,22 +86,22 @@ def test_a_message_sent_again_comes_after_those_before_it_only() -> None:
     }
 
 
-def test_what_is_forgotten_still_counts_for_the_order() -> None:
+def test_discarded_messages_still_count_for_the_order() -> None:
     """1 sends twice to 2 and once to 3, and forgets the first two; its next message to 3 still comes last."""
     state, acks = MODEL.start(1, 3), []
     at_2 = MODEL.start(2, 3)
     for number, d in ((1, 2), (2, 2), (3, 3)):
-        step = one(MODEL.send(state, Message(1, number, frozenset({d}))))
+        step = single_step(MODEL.send(state, Message(1, number, frozenset({d}))))
         state = step.state
         if d == 2:
-            received = one(MODEL.receive(at_2, step.packets[0]))
+            received = single_step(MODEL.receive(at_2, step.packets[0]))
             at_2, acks = received.state, [*acks, *received.packets]
     for ack in acks:
         assert isinstance(ack, Signal)
-        state = one(MODEL.signal(state, ack)).state
+        state = single_step(MODEL.signal(state, ack)).state
     assert [held.id for held in state.BUF] == [(1, 3)]
-    before_last = one(MODEL.send(state, Message(1, 4, frozenset({3}))))
-    last = one(MODEL.send(before_last.state, Message(1, 5, frozenset({3}))))
+    before_last = single_step(MODEL.send(state, Message(1, 4, frozenset({3}))))
+    last = single_step(MODEL.send(before_last.state, Message(1, 5, frozenset({3}))))
     assert [m.message.number for m in last.packets[0].control] == [3, 4, 5]
     third, fourth, _ = last.packets[0].control
     assert third.before < fourth.before
@@ -109,13 +109,13 @@ def test_what_is_forgotten_still_counts_for_the_order() -> None:
 
 def test_a_survivor_passes_on_what_a_crashed_process_sent() -> None:
     """The packet of 1 to 3 is lost and 1 crashes: 2, which got the message with its own, sends it to 3."""
-    state, _ = relayed()
+    state, _ = relay_state_and_packet()
     [again] = MODEL.internal(state)
-    assert one(MODEL.receive(MODEL.start(3, 3), again.packets[0])).delivered == (TO_3,)
+    assert single_step(MODEL.receive(MODEL.start(3, 3), again.packets[0])).delivered == (TO_3,)
 
 
 def test_sizes() -> None:
-    _, packet = relayed()
+    _, packet = relay_state_and_packet()
     assert (MODEL.control_units(packet), MODEL.control_bytes(packet)) == (1, 8)
 
 
@@ -132,14 +132,14 @@ def test_sizes() -> None:
     ],
     ids=str,
 )
-def test_as_many_losses_as_repeats_are_made_good(
+def test_each_retransmission_repairs_one_loss(
     repeats: int, bound: dict[str, Any], states: int, shortest: dict[str, int]
 ) -> None:
-    _, found = explored(BirmanJosephStable(repeats=repeats), **bound)
+    _, found = explore_model(BirmanJosephStable(repeats=repeats), **bound)
     assert (len(found.states), found.violated) == (states, shortest)
 
 
-def survivors_lack(naive: ReferenceExplorer, found: Found) -> tuple[int, int]:
+def count_disagreements(naive: ReferenceExplorer, found: StateGraph) -> tuple[int, int]:
     """Return the number of quiescent states, and of those in which a survivor lacks a message that another knows."""
     stuck = [g for g in found.states if not naive.moves(g)]
     lacking = 0
@@ -153,17 +153,17 @@ def survivors_lack(naive: ReferenceExplorer, found: Found) -> tuple[int, int]:
 
 
 @pytest.mark.sweep
-def test_resilience_what_one_survivor_knows_all_survivors_get() -> None:
+def test_all_survivors_get_a_message_that_one_survivor_knows() -> None:
     """One broadcast of 3 processes, a loss and a crash; without repeats the loss stays."""
     bounds = {"sends": 1, "dests": "broadcast", "losses": 1, "crashes": 1}
-    naive, found = explored(BirmanJosephStable(repeats=0), **bounds)
-    assert (survivors_lack(naive, found), found.violated) == ((100, 30), {"Delivery": 3})
-    naive, found = explored(BirmanJosephStable(), **bounds)
-    assert (survivors_lack(naive, found), found.violated) == ((328, 0), {})
+    naive, found = explore_model(BirmanJosephStable(repeats=0), **bounds)
+    assert (count_disagreements(naive, found), found.violated) == ((100, 30), {"Delivery": 3})
+    naive, found = explore_model(BirmanJosephStable(), **bounds)
+    assert (count_disagreements(naive, found), found.violated) == ((328, 0), {})
     assert len(found.states) == 18_160
 
 
 def test_where_no_survivor_knows_of_a_message_it_is_gone() -> None:
     """1 sends to 3, the packet is lost, 1 crashes."""
-    _, found = explored(MODEL, processes=2, sends=1, losses=1, crashes=1)
+    _, found = explore_model(MODEL, processes=2, sends=1, losses=1, crashes=1)
     assert found.violated == {"Delivery": 3}

@@ -8,7 +8,7 @@ from precede.models import Message, Packet, Step
 from precede.models.bss import BSS, BSSState, Vector
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -22,7 +22,7 @@ def copy_of(sender: int, T: Vector) -> Packet:
 
 
 def test_a_copy_carries_v_with_the_message_counted() -> None:
-    step = one(BSS().send(STATE, Message(1, 4, frozenset({2, 3}))))
+    step = single_step(BSS().send(STATE, Message(1, 4, frozenset({2, 3}))))
     assert [(packet.to, packet.control) for packet in step.packets] == [(2, (4, 1, 2)), (3, (4, 1, 2))]
     assert step.state == BSSState(1, (4, 1, 2))
 
@@ -39,23 +39,23 @@ def test_a_copy_carries_v_with_the_message_counted() -> None:
     ],
     ids=["next", "next, and older", "one too many", "another is unknown", "a second time", "both"],
 )
-def test_which_guards_let_a_copy_of_process_2_in(T: Vector, letters: str) -> None:
+def test_each_guard_accepts_the_expected_vectors(T: Vector, letters: str) -> None:
     assert "".join(letter for letter in "abcd" if BSS(guard=letter).receive(STATE, copy_of(2, T))) == letters
 
 
 def test_a_delivery_counts_for_its_sender_and_under_bss_2b_for_the_receiver() -> None:
-    step = one(BSS().receive(STATE, copy_of(2, (1, 2, 1))))
+    step = single_step(BSS().receive(STATE, copy_of(2, (1, 2, 1))))
     assert (step.state, len(step.delivered)) == (BSSState(1, (3, 2, 2)), 1)
-    assert one(BSS(ticks="b").receive(STATE, copy_of(2, (1, 2, 1)))).state == BSSState(1, (4, 2, 2))
+    assert single_step(BSS(ticks="b").receive(STATE, copy_of(2, (1, 2, 1)))).state == BSSState(1, (4, 2, 2))
 
 
 def test_the_own_copy() -> None:
     """Process 1 has sent 3 messages; the copy of its second comes back."""
     own = copy_of(1, (2, 0, 0))
-    assert one(BSS().receive(STATE, own)).state == STATE
-    assert one(BSS(own_copy="b").receive(STATE, own)).state == BSSState(1, (2, 1, 2))
+    assert single_step(BSS().receive(STATE, own)).state == STATE
+    assert single_step(BSS(own_copy="b").receive(STATE, own)).state == BSSState(1, (2, 1, 2))
     assert BSS(own_copy="c").receive(STATE, own) is None
-    assert one(BSS(ticks="b").receive(STATE, own)).state == STATE
+    assert single_step(BSS(ticks="b").receive(STATE, own)).state == STATE
 
 
 def test_control_is_a_vector_of_4_byte_counters() -> None:

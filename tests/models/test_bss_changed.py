@@ -28,7 +28,7 @@ def sent_by_1(model: BSSChanged, *destinations: set[int]) -> list[dict[int, Any]
     return attached
 
 
-def test_bss_4a_attaches_what_has_changed_since_the_last_copy_to_the_same_destination() -> None:
+def test_bss_4a_attaches_changes_since_the_last_copy_to_that_destination() -> None:
     in_a, in_all = (A, (1, 0, 0)), (ALL, (1, 0, 0))
     assert sent_by_1(BSSChanged(), {2}, {2, 3}, {2}) == [
         {2: (in_a,)},
@@ -37,7 +37,7 @@ def test_bss_4a_attaches_what_has_changed_since_the_last_copy_to_the_same_destin
     ]
 
 
-def test_bss_4b_attaches_what_has_changed_since_the_last_message_in_the_same_group() -> None:
+def test_bss_4b_attaches_changes_since_the_last_message_in_that_group() -> None:
     in_a, in_all = (A, (1, 0, 0)), (ALL, (1, 0, 0))
     assert sent_by_1(BSSChanged(since="b"), {2}, {2, 3}, {2}) == [
         {2: (in_a,)},
@@ -46,7 +46,7 @@ def test_bss_4b_attaches_what_has_changed_since_the_last_message_in_the_same_gro
     ]
 
 
-def arrived(letter: str) -> tuple[BSSChanged, Any]:
+def after_first_arrival(letter: str) -> tuple[BSSChanged, Any]:
     """Process 2 of 3 after the first message of process 1, in group A, has arrived, and under BSS-4b is delivered."""
     model = BSSChanged((A, ALL), since=letter)
     step = model.receive(model.start(2, 3), Packet(1, 2, Message(1, 1, frozenset({2})), ((A, (1, 0, 0)),)))
@@ -55,7 +55,7 @@ def arrived(letter: str) -> tuple[BSSChanged, Any]:
 
 
 def test_bss_4a_completes_vectors_at_the_arrival_and_delivers_later() -> None:
-    model, step = arrived("a")
+    model, step = after_first_arrival("a")
     assert step.delivered == ()
     second = model.receive(step.state, Packet(1, 2, Message(1, 2, frozenset({2, 3})), ((ALL, (1, 0, 0)),)))
     assert isinstance(second, Step)
@@ -71,7 +71,7 @@ def test_bss_4a_completes_vectors_at_the_arrival_and_delivers_later() -> None:
 
 
 def test_bss_4b_delivers_or_leaves_the_packet_where_it_is() -> None:
-    model, step = arrived("b")
+    model, step = after_first_arrival("b")
     assert step.delivered == (Message(1, 1, frozenset({2})),)
     assert step.state.known == {((1, A), ((A, (1, 0, 0)),))}
     later = Packet(1, 2, Message(1, 3, frozenset({2})), ((A, (3, 0, 0)),))

@@ -15,7 +15,7 @@ A, B, ALL = frozenset({1, 2}), frozenset({2, 3}), frozenset({1, 2, 3})
 TRIANGLE = (A, B, frozenset({1, 3}))
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -38,12 +38,12 @@ def test_without_groups_every_set_of_two_or_more_is_one() -> None:
 
 def test_a_copy_carries_all_vectors_with_the_message_counted_in_its_group() -> None:
     after = clocks((1, 2, 0), (0, 2, 1), (3, 1, 2))
-    step = one(MODEL.send(STATE, Message(2, 5, frozenset({3}))))
+    step = single_step(MODEL.send(STATE, Message(2, 5, frozenset({3}))))
     assert [(packet.to, packet.control) for packet in step.packets] == [(3, after)]
     assert step.state == BSSGroupsState(2, after)
 
 
-def test_what_is_no_group_cannot_be_sent_to() -> None:
+def test_a_send_to_a_set_that_is_not_a_group_is_refused() -> None:
     assert MODEL.send(BSSGroupsState(1, STATE.V), Message(1, 1, frozenset({3}))) is None
 
 
@@ -64,24 +64,24 @@ def copy_to_2(sender: int, group: frozenset[int], *vectors: tuple[int, ...]) -> 
     ],
     ids=["next", "older", "a second time", "one too many", "another of its group", "another group", "the sender's own"],
 )
-def test_what_a_message_of_process_3_in_group_2_3_waits_for(vectors: Any, delivers: bool) -> None:
+def test_the_delivery_condition_tests_every_group_of_the_receiver(vectors: Any, delivers: bool) -> None:
     assert (MODEL.receive(STATE, copy_to_2(3, B, *vectors)) is not None) == delivers
 
 
 def test_groups_of_which_the_receiver_is_no_member_are_not_tested_but_merged() -> None:
     state = BSSGroupsState(3, clocks((1, 0, 0), (0, 1, 0), (0, 0, 0)))
     packet = Packet(2, 3, Message(2, 9, frozenset({3})), clocks((0, 4, 0), (0, 2, 0), (0, 0, 0)))
-    step = one(MODEL.receive(state, packet))
+    step = single_step(MODEL.receive(state, packet))
     assert clocks((1, 4, 0), (0, 2, 0), (0, 0, 0)) == step.state.V
     assert (
         clocks((1, 0, 0), (0, 2, 0), (0, 0, 0))
-        == one(BSSGroups(MODEL.groups, others="c").receive(state, packet)).state.V
+        == single_step(BSSGroups(MODEL.groups, others="c").receive(state, packet)).state.V
     )
 
 
 def test_the_own_copy_waits_for_nothing_and_changes_nothing() -> None:
     own = Packet(2, 2, Message(2, 9, frozenset({2, 3})), clocks((9, 9, 9), (9, 9, 9), (9, 9, 9)))
-    assert one(MODEL.receive(STATE, own)) == Step(STATE, (), (own.message,))
+    assert single_step(MODEL.receive(STATE, own)) == Step(STATE, (), (own.message,))
 
 
 def test_control_is_a_4_byte_counter_for_each_member_of_each_group() -> None:

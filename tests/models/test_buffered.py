@@ -18,18 +18,18 @@ from precede.models.rst import RST
 from reference_explorer import explored
 
 ZERO = ((0, 0, 0),) * 3
-WAITS = ((0, 0, 1), (0, 0, 0), (0, 0, 0))
+NEEDS_FIRST_OF_1 = ((0, 0, 1), (0, 0, 0), (0, 0, 0))
 """The matrix of a message that must wait at process 3 for the first message of process 1."""
 
 
-def copy(sender: int, number: int, matrix: tuple[tuple[int, ...], ...] = ZERO) -> Packet:
+def packet_to_3(sender: int, number: int, matrix: tuple[tuple[int, ...], ...] = ZERO) -> Packet:
     return Packet(sender, 3, Message(sender, number, frozenset({3})), matrix)
 
 
-LATE, EARLY, OTHER = copy(1, 2, WAITS), copy(1, 1), copy(2, 1)
+LATE, EARLY, OTHER = packet_to_3(1, 2, NEEDS_FIRST_OF_1), packet_to_3(1, 1), packet_to_3(2, 1)
 
 
-def arrived(model: Buffered, *packets: Packet) -> BufferedState:
+def state_after_arrivals(model: Buffered, *packets: Packet) -> BufferedState:
     state = model.start(3, 3)
     for packet in packets:
         step = model.receive(state, packet)
@@ -46,10 +46,10 @@ def deliverable(model: Buffered, state: BufferedState) -> list[tuple[int, int]]:
 
 def test_every_packet_is_taken_on_arrival_and_delivered_when_its_condition_holds() -> None:
     model = buffered(RST())
-    state = arrived(model, LATE)
+    state = state_after_arrivals(model, LATE)
     assert state == BufferedState(RST().start(3, 3), (LATE,))
     assert deliverable(model, state) == []
-    (step,) = model.internal(arrived(model, LATE, EARLY))
+    (step,) = model.internal(state_after_arrivals(model, LATE, EARLY))
     assert step.delivered == (EARLY.message,) and step.packets == ()
     assert step.state.buffer == (LATE,)  # type: ignore[attr-defined]
     assert deliverable(model, step.state) == [(1, 2)]  # type: ignore[arg-type]
@@ -59,24 +59,24 @@ def test_every_packet_is_taken_on_arrival_and_delivered_when_its_condition_holds
 def test_x_3_which_packet_is_next(choice: str, now: list[tuple[int, int]]) -> None:
     """1.2 has to wait; of what can be delivered, 2.1 arrived before 1.3, and that before 1.1."""
     model = buffered(RST(), choice)
-    assert deliverable(model, arrived(model, LATE, OTHER, copy(1, 3), EARLY)) == now
+    assert deliverable(model, state_after_arrivals(model, LATE, OTHER, packet_to_3(1, 3), EARLY)) == now
 
 
 @pytest.mark.parametrize(("choice", "same"), [("a", True), ("b", False), ("c", True)])
 def test_the_buffer_has_an_order_only_where_it_counts(choice: str, same: bool) -> None:
     model = buffered(RST(), choice)
-    assert (arrived(model, EARLY, OTHER) == arrived(model, OTHER, EARLY)) == same
-    assert (arrived(model, EARLY, LATE) == arrived(model, LATE, EARLY)) == (choice == "a")
+    assert (state_after_arrivals(model, EARLY, OTHER) == state_after_arrivals(model, OTHER, EARLY)) == same
+    assert (state_after_arrivals(model, EARLY, LATE) == state_after_arrivals(model, LATE, EARLY)) == (choice == "a")
 
 
 @pytest.mark.parametrize(("wait", "now", "sends"), [("a", [(1, 1)], True), ("b", [], True), ("c", [], False)])
 def test_x_6_what_a_process_does_while_a_packet_waits(wait: str, now: list[tuple[int, int]], sends: bool) -> None:
     model = buffered(RST(), wait=wait)
     message = Message(3, 1, frozenset({1}))
-    state = arrived(model, LATE, EARLY)
+    state = state_after_arrivals(model, LATE, EARLY)
     assert deliverable(model, state) == now
     assert bool(model.send(state, message)) == sends
-    assert model.send(arrived(model, EARLY, LATE), message)
+    assert model.send(state_after_arrivals(model, EARLY, LATE), message)
 
 
 def test_the_packets_and_facts_are_those_of_the_inner_model() -> None:
@@ -92,7 +92,7 @@ def test_the_packets_and_facts_are_those_of_the_inner_model() -> None:
     assert [buffered(RST(own_copy=letter)).self_addressed for letter in "ab"] == [False, True]
 
 
-BY_CHOICE = {"NoNeedlessDelay": 4}
+DELAYED_BY_CHOICE = {"NoNeedlessDelay": 4}
 """The violation when a deliverable packet has to wait behind an older arrival."""
 STUCK, STUCK_IN_FIFO = {"NoNeedlessDelay": 4, "Delivery": 4}, {"NoNeedlessDelay": 4, "Delivery": 6}
 
@@ -102,12 +102,12 @@ STUCK, STUCK_IN_FIFO = {"NoNeedlessDelay": 4, "Delivery": 4}, {"NoNeedlessDelay"
     ("choice", "wait", "channel", "states", "violated"),
     [
         pytest.param("a", "a", "unordered", 1528, {}, marks=pytest.mark.sweep),
-        pytest.param("b", "a", "unordered", 1687, BY_CHOICE, marks=pytest.mark.sweep),
+        pytest.param("b", "a", "unordered", 1687, DELAYED_BY_CHOICE, marks=pytest.mark.sweep),
         pytest.param("c", "a", "unordered", 1615, {}, marks=pytest.mark.sweep),
         ("a", "b", "unordered", 1687, STUCK),
         pytest.param("a", "c", "unordered", 1687, STUCK, marks=pytest.mark.sweep),
         pytest.param("a", "a", "fifo", 1447, {}, marks=pytest.mark.sweep),
-        ("b", "a", "fifo", 1519, BY_CHOICE),
+        ("b", "a", "fifo", 1519, DELAYED_BY_CHOICE),
         pytest.param("c", "a", "fifo", 1447, {}, marks=pytest.mark.sweep),
         pytest.param("a", "b", "fifo", 1519, STUCK_IN_FIFO, marks=pytest.mark.sweep),
         pytest.param("a", "c", "fifo", 1519, STUCK_IN_FIFO, marks=pytest.mark.sweep),
@@ -149,9 +149,7 @@ def test_in_unicast_the_triangle_blocks(wait: str, steps: int | None) -> None:
     ("choice", "violated"),
     [("a", {"CausalOrder": 4}), ("b", {"CausalOrder": 4}), ("c", {"CausalOrder": 4})],
 )
-def test_without_control_information_no_choice_helps_where_arrivals_have_no_order(
-    choice: str, violated: dict[str, int]
-) -> None:
+def test_no_buffer_policy_orders_unordered_channels_for_the_null_model(choice: str, violated: dict[str, int]) -> None:
     found = explored(buffered(Null(), choice), processes=2, sends=2)
     assert {"CausalOrder": found.violated["CausalOrder"]} == violated
 

@@ -8,17 +8,17 @@ from typing import Any
 import pytest
 
 from judged_claims import holds
-from precede.checker.claims.chains import in_order
+from precede.checker.claims.chains import respects_chains as in_order
 from precede.checker.history import Past
 from precede.models import Message, Packet, Step
 from precede.models.chains_two import ChainsTwo, ChainsTwoState, Identifiers
-from reference_explorer import Found, explored
+from reference_explorer import StateGraph, explored
 
 STATE = ChainsTwoState(1, (0, 2, 1), ((0, 3, 4), (2, 0, 1), (1, 0, 0)))
 """Process 1 of 3."""
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -27,7 +27,7 @@ def groups(*members: set[int]) -> tuple[frozenset[int], ...]:
     return tuple(map(frozenset, members))
 
 
-def respected(found: Found, length: int) -> bool:
+def respects_chains(found: StateGraph, length: int) -> bool:
     """Whether deliveries respect chains of at most `length` messages in all states."""
     known = {(p, local.past) for state in found.states for p, local in enumerate(state.locals, 1)}
     return all(in_order(p, past, length) for p, past in known)
@@ -42,7 +42,7 @@ def respected(found: Found, length: int) -> bool:
     ],
 )
 def test_what_a_copy_carries(readings: str, sent: object, to_2: object, to_3: object) -> None:
-    step = one(ChainsTwo(*readings).send(STATE, Message(1, 5, frozenset({2, 3}))))
+    step = single_step(ChainsTwo(*readings).send(STATE, Message(1, 5, frozenset({2, 3}))))
     assert [packet.control for packet in step.packets] == [(sent, to_2), (sent, to_3)]
     assert step.state.latest == ((0, 5, 5), (2, 0, 1), (1, 0, 0))
     assert ChainsTwo().control_units(Packet(1, 2, Message(1, 5, frozenset({2})), Identifiers((0,) * 3, (0,) * 3))) == 6
@@ -53,9 +53,9 @@ def test_a_copy_waits_for_the_second_list_and_leaves_its_identifiers() -> None:
     packet = Packet(2, 1, message, Identifiers((3, 0, 2), (0, 2, 2)))
     assert ChainsTwo().receive(STATE, packet) is None
     state = STATE._replace(SR=(0, 2, 2))
-    step = one(ChainsTwo().receive(state, packet))
+    step = single_step(ChainsTwo().receive(state, packet))
     assert step == Step(ChainsTwoState(1, (0, 3, 2), ((0, 3, 4), (3, 0, 2), (1, 0, 0))), (), (message,))
-    both = one(ChainsTwo(recorded="b").receive(state, packet))
+    both = single_step(ChainsTwo(recorded="b").receive(state, packet))
     assert both.state.latest == ((0, 3, 4), (3, 0, 2), (2, 0, 0))
 
 
@@ -77,7 +77,7 @@ def test_three_processes(
 ) -> None:
     found = explored(ChainsTwo(*readings), **bounds)
     assert (len(found.states), found.violated) == (states, violated)
-    assert [length for length in (1, 2) if respected(found, length)] == [1, 2][:respects]
+    assert [length for length in (1, 2) if respects_chains(found, length)] == [1, 2][:respects]
 
 
 @pytest.mark.sweep("once each")
@@ -95,7 +95,7 @@ def test_chains_of_three_need_a_fourth_process_and_are_not_ordered(
     """As in the proof of Theorem 8: m to {x, d}, x to y, y to d; three sends and a receipt of each on the chain."""
     found = explored(ChainsTwo(), processes=4, dests="groups", **bounds)
     assert (len(found.states), found.violated) == (states, {"CausalOrder": shortest})
-    assert [length for length in (1, 2, 3, 4) if respected(found, length)] == [1, 2]
+    assert [length for length in (1, 2, 3, 4) if respects_chains(found, length)] == [1, 2]
 
 
 @pytest.mark.sweep
@@ -104,7 +104,7 @@ def test_chains_of_three_unicasts() -> None:
     ring = groups({1, 4}, {1, 2}, {2, 3}, {3, 4})
     found = explored(ChainsTwo(), processes=4, sends=4, sends_per_process=2, dests="groups", groups=ring)
     assert (len(found.states), found.violated) == (15_361, {"CausalOrder": 7})
-    assert [length for length in (1, 2, 3) if respected(found, length)] == [1, 2]
+    assert [length for length in (1, 2, 3) if respects_chains(found, length)] == [1, 2]
 
 
 def test_the_claim_is_about_chains_of_two() -> None:

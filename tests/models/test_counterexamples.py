@@ -50,11 +50,13 @@ J_3A = (send(3, 1), send(3, 2), ReceiveEvent(2, (3, 2)), send(3, 2), send(3, 2),
         ("jang", "J-3a", J_3A, ((3, 1), 1)),
     ],
 )
-def test_a_redundant_fact(model: str, reading: str, schedule: tuple[Event, ...], fact: object) -> None:
+def test_the_reading_stores_a_redundant_fact_and_the_default_does_not(
+    model: str, reading: str, schedule: tuple[Event, ...], fact: object
+) -> None:
     assert {fact} in redundant_at_the_end(model, (reading,), schedule)
     assert redundant_at_the_end(model, (), schedule) == [set()]
 
 
-def test_only_some_orders_of_the_pairs_lead_to_it() -> None:
+def test_only_some_deletion_orders_leave_the_redundant_fact() -> None:
     assert redundant_at_the_end("ks", ("KS-16b",), KS_16B) == [set(), {((3, 1), 2)}]
     assert redundant_at_the_end("jang", ("J-3a",), J_3A) == [set(), {((3, 1), 1)}]

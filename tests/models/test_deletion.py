@@ -16,7 +16,7 @@ from precede.models.deletion import in_place, marked
 Pair = tuple[tuple[int], tuple[int]]
 
 
-def in_order(pairs: tuple[Pair, ...]) -> frozenset[tuple[int]]:
+def delete_in_order(pairs: tuple[Pair, ...]) -> frozenset[tuple[int]]:
     gone: set[tuple[int]] = set()
     for victim, cause in pairs:
         if victim not in gone and cause not in gone:
@@ -32,7 +32,7 @@ entry = st.tuples(st.integers(1, 5))
 def test_in_place_equals_the_permutations(pairs: list[Pair]) -> None:
     found = in_place(pairs)
     assert len(found) == len(set(found))
-    assert set(found) == {in_order(order) for order in permutations(pairs)}
+    assert set(found) == {delete_in_order(order) for order in permutations(pairs)}
 
 
 def test_marked_deletes_a_cause_and_what_it_deletes() -> None:

@@ -21,7 +21,7 @@ STATE = DifferentialClocksState(1, (3, 1, 2), 6, (0, 4, 4), (4, 2, 6), (ZERO, (0
 process 3, and so was the event after it, event 5; event 6 was another."""
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -32,7 +32,7 @@ def copy_of(sender: int, number: int, *entries: tuple[int, int]) -> Packet:
 
 def test_a_copy_carries_what_has_changed_since_the_last_copy_to_its_destination() -> None:
     state = STATE._replace(LS=(0, 4, 1))
-    step = one(DifferentialClocks().send(state, Message(1, 4, frozenset({2, 3}))))
+    step = single_step(DifferentialClocks().send(state, Message(1, 4, frozenset({2, 3}))))
     assert {packet.to: packet.control for packet in step.packets} == {
         2: {(1, 4), (3, 2)},
         3: {(1, 4), (2, 1), (3, 2)},
@@ -42,7 +42,7 @@ def test_a_copy_carries_what_has_changed_since_the_last_copy_to_its_destination(
 
 def test_sk_2a_rebuilds_the_vector_at_the_arrival_and_delivers_later() -> None:
     packet = copy_of(3, 3, (3, 3))
-    step = one(DifferentialClocks().receive(STATE, packet))
+    step = single_step(DifferentialClocks().receive(STATE, packet))
     assert step == Step(
         STATE._replace(T=(ZERO, (0, 1, 0), (1, 1, 3)), waiting=frozenset({(packet.message, (1, 1, 3))}))
     )
@@ -51,24 +51,24 @@ def test_sk_2a_rebuilds_the_vector_at_the_arrival_and_delivers_later() -> None:
     assert delivery.state == step.state._replace(V=(3, 1, 3), c=7, LU=(4, 2, 7), waiting=NOTHING)
 
 
-def test_sk_2b_rebuilds_it_at_the_delivery_and_otherwise_leaves_the_packet_where_it_is() -> None:
+def test_sk_2b_rebuilds_the_vector_at_the_delivery() -> None:
     model = DifferentialClocks(rebuilt="b")
-    step = one(model.receive(STATE, copy_of(3, 3, (3, 3))))
+    step = single_step(model.receive(STATE, copy_of(3, 3, (3, 3))))
     assert (step.state.V, step.state.T[2], len(step.delivered)) == ((3, 1, 3), (1, 1, 3), 1)
     assert model.receive(STATE, copy_of(3, 4, (3, 4))) is None
     assert model.receive(STATE, copy_of(3, 3, (3, 3), (2, 2))) is None
 
 
-def test_sk_1b_counts_no_deliveries_so_that_they_seem_no_change() -> None:
+def test_sk_1b_misses_entries_changed_by_deliveries() -> None:
     model = DifferentialClocks(counter="b", rebuilt="b")
-    after = one(model.receive(model.start(1, 3), copy_of(3, 1, (3, 1)))).state
+    after = single_step(model.receive(model.start(1, 3), copy_of(3, 1, (3, 1)))).state
     assert (after.c, after.LU) == (0, ZERO)
-    [packet, _] = one(model.send(after, Message(1, 1, frozenset({2, 3})))).packets
+    [packet, _] = single_step(model.send(after, Message(1, 1, frozenset({2, 3})))).packets
     assert packet.control == {(1, 1)}
 
 
 def test_the_own_copy_is_delivered_and_changes_nothing() -> None:
-    assert one(DifferentialClocks().receive(STATE, copy_of(1, 3, (1, 3)))).state == STATE
+    assert single_step(DifferentialClocks().receive(STATE, copy_of(1, 3, (1, 3)))).state == STATE
 
 
 def test_control_is_6_bytes_a_pair() -> None:
@@ -105,12 +105,12 @@ def test_without_fifo_vectors_rebuilt_at_the_arrival_demand_too_much() -> None:
     states = {p: model.start(p, 3) for p in (1, 2, 3)}
 
     def broadcast(p: int, number: int) -> dict[int, Any]:
-        step = one(model.send(states[p], Message(p, number, frozenset({1, 2, 3} - {p}))))
+        step = single_step(model.send(states[p], Message(p, number, frozenset({1, 2, 3} - {p}))))
         states[p] = step.state
         return {packet.to: packet for packet in step.packets}
 
     def arrive(packet: Packet) -> None:
-        states[packet.to] = one(model.receive(states[packet.to], packet)).state
+        states[packet.to] = single_step(model.receive(states[packet.to], packet)).state
 
     def deliver(p: int) -> None:
         [step] = model.internal(states[p])
@@ -134,7 +134,7 @@ def test_without_fifo_vectors_rebuilt_at_the_arrival_demand_too_much() -> None:
 
 
 @pytest.mark.sweep
-def test_without_fifo_it_never_goes_the_other_way() -> None:
+def test_without_fifo_causal_order_still_holds() -> None:
     """Causal order holds: the sender's own component is on every copy, so its messages are delivered in turn."""
     found = explored(DifferentialClocks(), channel="unordered")
     assert (len(found.states), found.violated) == (19_205, {"NoNeedlessDelay": 7, "Delivery": 12})

@@ -11,16 +11,16 @@ from precede.models.psync_requests import PsyncRequests
 from precede.models.sa import SA
 from precede.models.serialised_broadcast import SerialisedBroadcast
 from reference_explorer import explored
-from starvation import starving, starving_by_process
+from starvation import starving_states, starving_states_by_process
 
 
 @pytest.mark.sweep
-def test_where_a_token_goes_round_a_process_may_receive_it_for_ever_and_a_message_never() -> None:
+def test_with_a_circulating_token_fairness_per_process_allows_starvation() -> None:
     """X-11b: fairness by process is not enough; X-11a, fairness of every receipt, is."""
     found = explored(SerialisedBroadcast(), processes=3, sends=2)
     assert len(found.states) == 1332
-    assert starving(found) == set()
-    assert len(starving_by_process(found)) == 1161
+    assert starving_states(found) == set()
+    assert len(starving_states_by_process(found)) == 1161
 
 
 @pytest.mark.parametrize(
@@ -30,4 +30,4 @@ def test_where_a_token_goes_round_a_process_may_receive_it_for_ever_and_a_messag
 )
 def test_where_every_run_ends_any_fairness_is_enough(model: Model) -> None:
     found = explored(model, processes=3, sends=2)
-    assert starving(found) == starving_by_process(found) == set()
+    assert starving_states(found) == starving_states_by_process(found) == set()

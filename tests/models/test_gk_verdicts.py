@@ -12,7 +12,7 @@ from precede.checker.history import Past, Sent
 from precede.models.gk import GK
 from precede.models.gk_vectors import added
 from precede.models.rst import RST, RSTState
-from reference_explorer import Global, explored
+from reference_explorer import ReferenceState, explored
 
 MULTICAST = (("sends", 2),)
 UNICAST = (("sends", 3), ("dests", "unicast"))
@@ -24,7 +24,7 @@ DELAYED = {"NoNeedlessDelay": 3}
 Bounds = tuple[tuple[str, Any], ...]
 
 
-class Verdict(NamedTuple):
+class Summary(NamedTuple):
     """The counts and the counterexample lengths of one exploration."""
 
     states: int
@@ -34,9 +34,9 @@ class Verdict(NamedTuple):
 
 
 @cache
-def verdict(model: GK, bounds: Bounds) -> Verdict:
+def explore_summary(model: GK, bounds: Bounds) -> Summary:
     found = explored(model, **dict(bounds))
-    return Verdict(len(found.states), found.transitions, found.depth, found.violated)
+    return Summary(len(found.states), found.transitions, found.depth, found.violated)
 
 
 @pytest.mark.parametrize(
@@ -47,9 +47,11 @@ def verdict(model: GK, bounds: Bounds) -> Verdict:
         pytest.param(BROADCAST, 5430, 10605, 9, marks=pytest.mark.sweep),
     ],
 )
-def test_figure_3_orders_what_depends(bounds: Bounds, states: int, transitions: int, depth: int) -> None:
+def test_figure_3_orders_semantically_dependent_messages(
+    bounds: Bounds, states: int, transitions: int, depth: int
+) -> None:
     violated = {} if bounds == MULTICAST else DELAYED
-    assert verdict(GK(), bounds) == Verdict(states, transitions, depth, violated)
+    assert explore_summary(GK(), bounds) == Summary(states, transitions, depth, violated)
 
 
 @pytest.mark.parametrize(
@@ -82,14 +84,14 @@ def test_figure_3_orders_what_depends(bounds: Bounds, states: int, transitions: 
     ],
 )
 def test_readings(readings: dict[str, str], bounds: Bounds, violated: dict[str, int]) -> None:
-    assert verdict(GK(**readings), bounds).violated == violated
+    assert explore_summary(GK(**readings), bounds).violated == violated
 
 
 @pytest.mark.sweep
 def test_deciding_e1_for_each_copy_changes_nothing_unless_copies_are_sends() -> None:
-    assert verdict(GK(decision="b"), BROADCAST) == verdict(GK(), BROADCAST)
-    assert verdict(GK(multicast="c"), BROADCAST).states == 6293
-    assert verdict(GK(multicast="c", decision="b"), BROADCAST).states == 6233
+    assert explore_summary(GK(decision="b"), BROADCAST) == explore_summary(GK(), BROADCAST)
+    assert explore_summary(GK(multicast="c"), BROADCAST).states == 6293
+    assert explore_summary(GK(multicast="c", decision="b"), BROADCAST).states == 6233
 
 
 @pytest.mark.sweep("readings3-bounds3-None")
@@ -110,7 +112,7 @@ def test_deciding_e1_for_each_copy_changes_nothing_unless_copies_are_sends() -> 
 )
 def test_without_fifo(readings: dict[str, str], bounds: Bounds, shortest: int | None) -> None:
     """Two things need FIFO: the message that E7 leaves in CONC (GK-1a), and counts of multicasts (GK-2a)."""
-    violated = verdict(GK(**readings), bounds + UNORDERED).violated
+    violated = explore_summary(GK(**readings), bounds + UNORDERED).violated
     assert (violated.get("CausalOrder"), "Delivery" in violated) == (shortest, False)
 
 
@@ -120,23 +122,23 @@ def test_without_fifo(readings: dict[str, str], bounds: Bounds, shortest: int | 
 )
 def test_internal_events_at_every_process(letter: str) -> None:
     model = GK(internal_step=letter, internal_events=1, chained=1)
-    assert verdict(model, (("sends", 2), ("dests", "unicast"))) == Verdict(3272, 6666, 7, {})
+    assert explore_summary(model, (("sends", 2), ("dests", "unicast"))) == Summary(3272, 6666, 7, {})
 
 
 @pytest.mark.sweep
-def test_all_on_all_is_ordinary_causal_order() -> None:
+def test_a_total_dependency_chain_gives_ordinary_causal_order() -> None:
     """GK-12a: when every event depends on the one before, no message waits longer or less long than in RST."""
     chained, always = GK(chained=1, deliveries="c"), GK(chained=1, deliveries="c", precedence="b")
-    assert verdict(chained, UNICAST).violated == {}
-    assert verdict(chained, UNICAST) == verdict(always, UNICAST)
-    assert verdict(chained, BROADCAST) == verdict(always, BROADCAST)
-    assert verdict(chained, UNICAST + UNORDERED).violated == {"CausalOrder": 4}
+    assert explore_summary(chained, UNICAST).violated == {}
+    assert explore_summary(chained, UNICAST) == explore_summary(always, UNICAST)
+    assert explore_summary(chained, BROADCAST) == explore_summary(always, BROADCAST)
+    assert explore_summary(chained, UNICAST + UNORDERED).violated == {"CausalOrder": 4}
 
 
 @pytest.mark.sweep("fifo-unicast", "unordered-unicast", "unordered-multicast", "fifo-multicast")
 @pytest.mark.parametrize("bounds", [MULTICAST, UNICAST], ids=["multicast", "unicast"])
 @pytest.mark.parametrize("channel", ["fifo", "unordered"])
-def test_it_is_rst_when_e1_is_always_true(bounds: Bounds, channel: str) -> None:
+def test_gk_equals_rst_when_e1_is_always_true(bounds: Bounds, channel: str) -> None:
     """GK-12b: the same states and steps, with SENT = PREV + CONC and RST's matrix as SP."""
     within = dict(bounds) | {"channel": channel}
     ours, theirs = explored(GK(precedence="b"), **within), explored(RST(), **within)
@@ -145,37 +147,39 @@ def test_it_is_rst_when_e1_is_always_true(bounds: Bounds, channel: str) -> None:
     assert steps == {(state, after) for state, edges in theirs.edges.items() for _, after in edges}
 
 
-def as_rst(state: Global) -> Global:
+def as_rst(state: ReferenceState) -> ReferenceState:
     """The state without semantic dependencies, in the matrices of RST."""
-    locals_ = tuple(local._replace(state=rst_state(local.state), past=plain(local.past)) for local in state.locals)
-    return Global(locals_, frozenset((plain_key(key), plain_content(content)) for key, content in state.network))
+    locals_ = tuple(local._replace(state=rst_state(local.state), past=strip_past(local.past)) for local in state.locals)
+    return ReferenceState(
+        locals_, frozenset((strip_key(key), strip_content(content)) for key, content in state.network)
+    )
 
 
 def rst_state(state: Any) -> RSTState:
     return RSTState(state.i, added(state.PREV, state.CONC), state.DELIV)  # type: ignore[arg-type]
 
 
-def plain_key(key: Any) -> Any:
-    return plain_transit(key) if hasattr(key, "packet") else key
+def strip_key(key: Any) -> Any:
+    return strip_transit(key) if hasattr(key, "packet") else key
 
 
-def plain_content(content: Any) -> Any:
-    return tuple(map(plain_transit, content)) if isinstance(content, tuple) else content
+def strip_content(content: Any) -> Any:
+    return tuple(map(strip_transit, content)) if isinstance(content, tuple) else content
 
 
-def plain_transit(transit: Any) -> Any:
+def strip_transit(transit: Any) -> Any:
     return transit._replace(
-        packet=transit.packet._replace(control=transit.packet.control.SP), sent=plain_sent(transit.sent)
+        packet=transit.packet._replace(control=transit.packet.control.SP), sent=strip_sent(transit.sent)
     )
 
 
 @cache
-def plain_sent(sent: Sent) -> Sent:
-    return Sent(sent.message, plain(sent.past))
+def strip_sent(sent: Sent) -> Sent:
+    return Sent(sent.message, strip_past(sent.past))
 
 
-def plain(past: Past) -> Past:
-    return Past(frozenset(map(plain_sent, past.sent)), past.delivered)
+def strip_past(past: Past) -> Past:
+    return Past(frozenset(map(strip_sent, past.sent)), past.delivered)
 
 
 @pytest.mark.sweep
@@ -183,10 +187,13 @@ def test_self_addressed_messages() -> None:
     assert [GK(own_copy=letter).self_addressed for letter in "abcd"] == [False, True, True, True]
     network = (("processes", 2), ("sends", 2), ("self_addressed", "network"))
     at_send = (("processes", 2), ("sends", 3), ("self_addressed", "at-send"))
-    assert verdict(GK(own_copy="b"), network).violated == {}
-    assert verdict(GK(own_copy="b", order="d"), network).violated == {"Delivery": 3, "NoNeedlessDelay": 3}
+    assert explore_summary(GK(own_copy="b"), network).violated == {}
+    assert explore_summary(GK(own_copy="b", order="d"), network).violated == {"Delivery": 3, "NoNeedlessDelay": 3}
     for letter in "cd":
-        assert (verdict(GK(own_copy=letter), at_send).states, verdict(GK(own_copy=letter), at_send).violated) == (
+        assert (
+            explore_summary(GK(own_copy=letter), at_send).states,
+            explore_summary(GK(own_copy=letter), at_send).violated,
+        ) == (
             3268,
             DELAYED,
         )

@@ -18,7 +18,7 @@ def packet(ci: Tuples, dc: set[tuple[int, int]], dests: set[int], sender: int = 
     return Packet(sender, 1, Message(sender, number, frozenset(dests)), JangControl(ci, frozenset(dc)))
 
 
-def received(model: Jang, ci: Tuples, copy: Packet) -> list[Tuples]:
+def ci_after_receive(model: Jang, ci: Tuples, copy: Packet) -> list[Tuples]:
     steps = model.receive(JangState(1, 0, ci, (0,) * 5), copy)
     assert isinstance(steps, list)
     return [step.state.CI for step in steps]
@@ -47,33 +47,33 @@ def test_r1_waits_for_dc_alone() -> None:
 
 
 def test_r4_inserts_the_message_without_the_receiver() -> None:
-    assert received(Jang(), frozenset(), packet(frozenset(), set(), {1, 2})) == [tuples((4, 1, {2}))]
+    assert ci_after_receive(Jang(), frozenset(), packet(frozenset(), set(), {1, 2})) == [tuples((4, 1, {2}))]
 
 
 def test_r5_deletes_what_a_later_tuple_of_the_same_sender_shows() -> None:
     ci = tuples((2, 5, {3}), (3, 9, {5}))
     copy = packet(tuples((2, 6, {5}), (3, 8, {5})), set(), {1})
-    assert received(Jang(), ci, copy) == [tuples((2, 6, {5}), (3, 9, {5}), (4, 1, set()))]
+    assert ci_after_receive(Jang(), ci, copy) == [tuples((2, 6, {5}), (3, 9, {5}), (4, 1, set()))]
 
 
 def test_r5_in_place_depends_on_the_order_of_the_pairs() -> None:
     """Tuple 3 is deleted because of 7, and 7 because of 9: when 7 goes first, 3 stays."""
     ci, copy = tuples((2, 7, {5})), packet(tuples((2, 3, {3}), (2, 9, {5})), set(), {1})
-    alternatives = received(Jang(deletion="a"), ci, copy)
+    alternatives = ci_after_receive(Jang(deletion="a"), ci, copy)
     assert [{t for k, t, _ in found if k == 2} for found in alternatives] == [{9}, {3, 9}]
-    assert received(Jang(), ci, copy) == [tuples((2, 9, {5}), (4, 1, set()))]
+    assert ci_after_receive(Jang(), ci, copy) == [tuples((2, 9, {5}), (4, 1, set()))]
 
 
 def test_r6_intersects_the_destinations_of_the_same_message() -> None:
     ci, copy = tuples((2, 1, {3, 5})), packet(tuples((2, 1, {4, 5})), set(), {1})
-    assert received(Jang(), ci, copy) == [tuples((2, 1, {5}), (4, 1, set()))]
+    assert ci_after_receive(Jang(), ci, copy) == [tuples((2, 1, {5}), (4, 1, set()))]
 
 
 def test_r8_strikes_a_destination_from_the_older_tuple() -> None:
     ci = tuples((2, 1, {3, 5}), (2, 2, {5}))
     copy = packet(frozenset(), set(), {1})
-    assert received(Jang(), ci, copy) == [tuples((2, 1, {3}), (2, 2, {5}), (4, 1, set()))]
-    assert received(Jang(strike_older="b"), ci, copy) == [ci | tuples((4, 1, set()))]
+    assert ci_after_receive(Jang(), ci, copy) == [tuples((2, 1, {3}), (2, 2, {5}), (4, 1, set()))]
+    assert ci_after_receive(Jang(strike_older="b"), ci, copy) == [ci | tuples((4, 1, set()))]
 
 
 @pytest.mark.parametrize(
@@ -87,7 +87,7 @@ def test_j_2_with_the_tuple_of_the_message_on_its_own_copy(letter: str, own: lis
     assert isinstance(step, Step)
     carried = step.packets[0].control.CI
     assert carried == tuples((4, 1, {1}))
-    assert received(model, frozenset(), step.packets[0]) == [tuples(*((4, 1, dests) for dests in own))]
+    assert ci_after_receive(model, frozenset(), step.packets[0]) == [tuples(*((4, 1, dests) for dests in own))]
 
 
 @pytest.mark.parametrize(("letter", "kept"), [("a", {2, 3}), ("b", {2}), ("c", {1, 2, 3}), ("d", {1, 2, 3})])
@@ -168,16 +168,16 @@ def test_j_8_what_r1_tests(letter: str, at_3: bool, at_4: bool) -> None:
 def test_j_9_leaves_out_r5_or_r6(letter: str, of_2: list[tuple[int, int, set[int]]]) -> None:
     ci = tuples((2, 4, {4}), (2, 5, {3, 5}), (2, 6, {4}))
     copy = packet(tuples((2, 5, {3}), (2, 6, {4}), (2, 7, set())), set(), {1})
-    assert received(Jang(comparison=letter, strike_older="b"), ci, copy) == [tuples(*of_2, (4, 1, set()))]
+    assert ci_after_receive(Jang(comparison=letter, strike_older="b"), ci, copy) == [tuples(*of_2, (4, 1, set()))]
 
 
 @pytest.mark.parametrize(("letter", "own"), [("a", [set()]), ("b", []), ("c", [{1}])])
 def test_j_10_what_r4_inserts(letter: str, own: list[set[int]]) -> None:
     copy = packet(frozenset(), set(), {1})
-    assert received(Jang(inserted=letter), frozenset(), copy) == [tuples(*((4, 1, dests) for dests in own))]
+    assert ci_after_receive(Jang(inserted=letter), frozenset(), copy) == [tuples(*((4, 1, dests) for dests in own))]
 
 
-MORE_THAN_REQUIRED = {"Minimality": 4, "RedundantInState": 4}
+REDUNDANT_IN_STATE = {"Minimality": 4, "RedundantInState": 4}
 
 
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
@@ -194,10 +194,10 @@ MORE_THAN_REQUIRED = {"Minimality": 4, "RedundantInState": 4}
             {"Minimality": 2, "RedundantInPacket": 2, "NoNeedlessDelay": 2, "Delivery": 4},
         ),
         (Jang(constraints="c"), 484, {"Minimality": 2, "RedundantInPacket": 2}),
-        (Jang(comparison="b"), 484, MORE_THAN_REQUIRED),
+        (Jang(comparison="b"), 484, REDUNDANT_IN_STATE),
         (Jang(comparison="c"), 484, {}),
-        (Jang(comparison="d"), 484, MORE_THAN_REQUIRED),
-        (Jang(inserted="b"), 484, MORE_THAN_REQUIRED),
+        (Jang(comparison="d"), 484, REDUNDANT_IN_STATE),
+        (Jang(inserted="b"), 484, REDUNDANT_IN_STATE),
         (Jang(inserted="c"), 484, {"Minimality": 2, "RedundantInState": 2, "RedundantInPacket": 3}),
     ],
     ids=lambda value: str(value) if isinstance(value, int) else None,
@@ -219,7 +219,7 @@ def test_without_r5_redundant_information_takes_three_multicasts() -> None:
     [
         (Jang(), {}),
         (Jang(constraints="b"), {}),
-        pytest.param(Jang(comparison="b"), MORE_THAN_REQUIRED | {"RedundantInPacket": 5}, marks=pytest.mark.sweep),
+        pytest.param(Jang(comparison="b"), REDUNDANT_IN_STATE | {"RedundantInPacket": 5}, marks=pytest.mark.sweep),
         (Jang(comparison="c"), {}),
     ],
 )

@@ -7,13 +7,13 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.engine import all_states
+from precede.checker.engine import iter_states
 from precede.checker.loading import load_model
 from precede.models import Message, Packet, Step
 from precede.models.kimkim import Ids, KimKim, KimKimState
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -27,7 +27,7 @@ def copy_of(sender: int, number: int, DP: set[tuple[int, int]]) -> Packet:
 
 
 def test_a_copy_carries_its_direct_predecessors_and_becomes_the_only_one() -> None:
-    step = one(KimKim().send(STATE, Message(1, 4, frozenset({2, 3}))))
+    step = single_step(KimKim().send(STATE, Message(1, 4, frozenset({2, 3}))))
     assert [(packet.to, packet.control) for packet in step.packets] == [(2, STATE.DP), (3, STATE.DP)]
     assert step.state == KimKimState(1, (4, 1, 2), frozenset({(1, 4)}), frozenset())
 
@@ -43,7 +43,7 @@ def test_d1_waits_for_the_message_before_and_for_the_predecessors(
 
 
 def test_d3_removes_the_predecessors_of_the_message() -> None:
-    step = one(KimKim().receive(STATE, copy_of(2, 2, {(3, 2)})))
+    step = single_step(KimKim().receive(STATE, copy_of(2, 2, {(3, 2)})))
     assert step.state == KimKimState(1, (3, 2, 2), frozenset({(1, 3), (2, 2)}), frozenset())
     assert step.delivered == (Message(2, 2, frozenset({1, 3})),)
 
@@ -55,13 +55,13 @@ def test_kk_1b_removes_the_predecessors_of_the_predecessors_too() -> None:
     state = STATE._replace(DP=frozenset({(2, 1), (1, 3), (3, 2)}), graph=graph)
     left = {}
     for letter in "ab":
-        step = one(KimKim(removed=letter).receive(state, copy_of(2, 2, {(3, 2)})))
+        step = single_step(KimKim(removed=letter).receive(state, copy_of(2, 2, {(3, 2)})))
         left[letter] = step.state.DP
     assert left == {"a": {(2, 1), (1, 3), (2, 2)}, "b": {(2, 2)}}
 
 
 def test_the_own_copy_is_delivered_at_once_and_changes_nothing() -> None:
-    step = one(KimKim().receive(STATE, copy_of(1, 3, {(2, 1)})))
+    step = single_step(KimKim().receive(STATE, copy_of(1, 3, {(2, 1)})))
     assert (step.state, len(step.delivered)) == (STATE, 1)
 
 
@@ -71,7 +71,7 @@ def test_dp_is_always_the_leaves_of_the_known_graph(letter: str) -> None:
     bounds = Bounds(processes=3, sends=3, dests="broadcast")
     calls = ModelCalls(load_model("kimkim", [f"KK-1{letter}"]), bounds)
     seen = set()
-    for locals_, _ in all_states(calls, bounds):
+    for locals_, _ in iter_states(calls, bounds):
         for state, past in locals_:
             leaves: Ids = frozenset(s.id for s in past.sent) - {p.id for s in past.sent for p in s.past.sent}
             assert leaves == state.DP  # type: ignore[attr-defined]

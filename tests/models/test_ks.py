@@ -19,7 +19,7 @@ def entries_of(sender: int, values: frozenset[tuple[tuple[int, int], frozenset[i
     return {t: set(dests) for (s, t), dests in values if s == sender}
 
 
-def only(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     if isinstance(steps, Step):
         return steps
     assert isinstance(steps, list) and len(steps) == 1
@@ -32,7 +32,7 @@ def test_worked_example_of_snd() -> None:
     j = 5
     log = {(SENDER, A): frozenset({2, 3, 4, 6, 8})}
     dests = frozenset({3, 4, 7, 8, 11})
-    step = only(KS().send(ks_state(j, log), Message(j, 1, dests)))
+    step = single_step(KS().send(ks_state(j, log), Message(j, 1, dests)))
     carried = {packet.to: entries_of(SENDER, packet.control)[A] for packet in step.packets}
     assert carried == {3: {2, 3, 6}, 4: {2, 4, 6}, 7: {2, 6}, 8: {2, 6, 8}, 11: {2, 6}}
     assert entries_of(SENDER, step.state.LOG) == {A: {2, 6}}
@@ -58,7 +58,7 @@ LOG: Entries = {
 def test_worked_example_of_rcv() -> None:
     """o7, o12, l10 and l14 go in loop 1; l9 becomes {7} and l20 {} in loop 2; RCV(5) deletes l20."""
     packet = Packet(4, 1, Message(4, 1, frozenset({1, 3})), frozenset(O_M.items()))
-    step = only(KS().receive(ks_state(1, LOG), packet))
+    step = single_step(KS().receive(ks_state(1, LOG), packet))
     assert entries_of(SENDER, step.state.LOG) == {9: {7}, 21: {9}}
     assert entries_of(4, step.state.LOG) == {1: {3}}
     assert step.delivered == (packet.message,)
@@ -80,7 +80,7 @@ def test_rcv_1_waits_only_for_entries_that_name_the_receiver() -> None:
     state = ks_state(1, {})
     assert KS().receive(state, packet) is None
     delivered = state._replace(SR=(*state.SR[: SENDER - 1], 3, *state.SR[SENDER:]))
-    assert only(KS().receive(delivered, packet)).delivered == (packet.message,)
+    assert single_step(KS().receive(delivered, packet)).delivered == (packet.message,)
     assert KS().receive(state, packet._replace(control=frozenset({((SENDER, 3), frozenset({2}))}))) is not None
 
 
@@ -105,14 +105,14 @@ def test_three_forms_of_snd_2_reduce_alike(letter: str) -> None:
 def test_one_copy_for_all_destinations_loses_what_the_later_ones_must_wait_for() -> None:
     """KS-6c: the copy to 3 has lost 4, and so has the copy to 4, which is made of it."""
     state = ks_state(5, {(SENDER, A): frozenset({3, 4, 6})})
-    step = only(KS(copies="c").send(state, Message(5, 1, frozenset({3, 4}))))
+    step = single_step(KS(copies="c").send(state, Message(5, 1, frozenset({3, 4}))))
     assert [entries_of(SENDER, packet.control)[A] for packet in step.packets] == [{3, 6}, {6}]
 
 
 def own_copy_received(letter: str) -> Step:
     model = KS(own_copy=letter)
-    step = only(model.send(ks_state(1, {(SENDER, 3): frozenset({4})}), Message(1, 1, frozenset({1, 2}))))
-    return only(model.receive(step.state, step.packets[0]))
+    step = single_step(model.send(ks_state(1, {(SENDER, 3): frozenset({4})}), Message(1, 1, frozenset({1, 2}))))
+    return single_step(model.receive(step.state, step.packets[0]))
 
 
 def test_the_own_copy_of_a_self_addressed_message() -> None:
@@ -125,26 +125,26 @@ def test_the_own_copy_of_a_self_addressed_message() -> None:
 def test_sr_is_assigned_or_kept_at_its_maximum() -> None:
     state = KSState(1, 0, (0, 5, 0), frozenset())
     packet = Packet(2, 1, Message(2, 3, frozenset({1})), frozenset())
-    assert only(KS().receive(state, packet)).state.SR == (0, 3, 0)
-    assert only(KS(last_delivered="b").receive(state, packet)).state.SR == (0, 5, 0)
+    assert single_step(KS().receive(state, packet)).state.SR == (0, 3, 0)
+    assert single_step(KS(last_delivered="b").receive(state, packet)).state.SR == (0, 5, 0)
 
 
 def test_a_copy_that_names_its_own_message_waits_for_itself() -> None:
     """KS-32b: RCV(1) finds the receiver in the message's own entry."""
     model = KS(own_entry="b")
-    step = only(model.send(ks_state(1, {}), Message(1, 1, frozenset({2}))))
+    step = single_step(model.send(ks_state(1, {}), Message(1, 1, frozenset({2}))))
     assert step.packets[0].control == {((1, 1), frozenset({2}))}
     assert model.packet_facts(step.packets[0]) == frozenset()
     assert model.receive(ks_state(2, {}), step.packets[0]) is None
 
 
-def test_where_rcv_3_removes_the_receiver_makes_no_difference_to_the_messages_of_others() -> None:
+def test_ks_34_affects_only_self_addressed_messages() -> None:
     """KS-34; only an outstanding copy of a message of the receiver to itself is lost from LOG by b."""
     packet = Packet(4, 1, Message(4, 1, frozenset({1, 3})), frozenset(O_M.items()))
     assert KS().receive(ks_state(1, LOG), packet) == KS(removal="b").receive(ks_state(1, LOG), packet)
     own = ks_state(1, {(1, 1): frozenset({1, 2})})
-    assert entries_of(1, only(KS().receive(own, packet)).state.LOG) == {1: {1, 2}}
-    assert entries_of(1, only(KS(removal="b").receive(own, packet)).state.LOG) == {1: {2}}
+    assert entries_of(1, single_step(KS().receive(own, packet)).state.LOG) == {1: {1, 2}}
+    assert entries_of(1, single_step(KS(removal="b").receive(own, packet)).state.LOG) == {1: {2}}
 
 
 def test_initial_log_has_an_empty_entry_of_every_process_unless_ks_10d() -> None:
@@ -161,7 +161,7 @@ def test_deletion_in_place_depends_on_the_order_of_the_pairs() -> None:
     steps = KS(deletion="b").receive(state, packet)
     assert isinstance(steps, list)
     assert [set(entries_of(SENDER, step.state.LOG)) for step in steps] == [{9}, {3, 9}]
-    assert set(entries_of(SENDER, only(KS().receive(state, packet)).state.LOG)) == {9}
+    assert set(entries_of(SENDER, single_step(KS().receive(state, packet)).state.LOG)) == {9}
 
 
 def test_control_counts_destinations_once_a_sender() -> None:

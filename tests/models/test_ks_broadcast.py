@@ -11,13 +11,13 @@ from precede.models import Message, Packet, Step
 from precede.models.bss import BSS, BSSState
 from precede.models.ks import KS
 from precede.models.ks_broadcast import KSBroadcast, KSBroadcastState
-from reference_explorer import Global, Local, Transit, explored
+from reference_explorer import Local, ReferenceState, Transit, explored
 
 STATE = KSBroadcastState(1, 3, (0, 1, 2), (3, 1, 2))
 """Process 1 of 3 has sent 3 and delivered 1 of process 2 and 2 of process 3."""
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -28,7 +28,7 @@ def copy_of(sender: int, number: int, O_M: tuple[int, ...], others: frozenset[in
 
 def test_a_copy_carries_log_as_it_was_before_the_send() -> None:
     message = Message(1, 4, frozenset({2, 3}))
-    step = one(KSBroadcast().send(STATE, message))
+    step = single_step(KSBroadcast().send(STATE, message))
     assert step.packets == (Packet(1, 2, message, (3, 1, 2)), Packet(1, 3, message, (3, 1, 2)))
     assert step.state == KSBroadcastState(1, 4, (0, 1, 2), (4, 1, 2))
 
@@ -36,7 +36,7 @@ def test_a_copy_carries_log_as_it_was_before_the_send() -> None:
 def test_a_copy_waits_for_every_broadcast_of_another_process_that_it_names() -> None:
     assert KSBroadcast().receive(STATE, copy_of(2, 3, (0, 2, 0))) is None
     assert KSBroadcast().receive(STATE, copy_of(2, 2, (0, 1, 3))) is None
-    step = one(KSBroadcast().receive(STATE, copy_of(2, 2, (3, 1, 2))))
+    step = single_step(KSBroadcast().receive(STATE, copy_of(2, 2, (3, 1, 2))))
     assert step.state == KSBroadcastState(1, 3, (0, 2, 2), (3, 2, 2))
     assert KSBroadcast(constant="b").receive(STATE, copy_of(2, 2, (3, 1, 2))) is None
 
@@ -48,7 +48,7 @@ def test_clocks_stand_for_entries_with_the_constant_dests() -> None:
     assert (KSBroadcast().control_units(packet), KSBroadcast().control_bytes(packet)) == (3, 12)
 
 
-def as_in_bss(state: Global) -> Global:
+def to_bss_state(state: ReferenceState) -> ReferenceState:
     """The state with KS's clocks as vector clocks: SR with the own clock, and O_M with the message's own."""
 
     def local(known: Local) -> Local:
@@ -64,7 +64,7 @@ def as_in_bss(state: Global) -> Global:
         return known._replace(packet=packet._replace(control=(*O_M[: k - 1], tk, *O_M[k:])))
 
     network = frozenset((transit(known), count) for known, count in state.network)  # type: ignore[arg-type]
-    return Global(tuple(map(local, state.locals)), network, state.faults)
+    return ReferenceState(tuple(map(local, state.locals)), network, state.faults)
 
 
 @pytest.mark.parametrize(
@@ -76,10 +76,10 @@ def test_the_same_states_and_transitions_as_bss(bounds: tuple[int, int]) -> None
     processes, sends = bounds
     ours = explored(KSBroadcast(), processes=processes, sends=sends)
     bss = explored(BSS(), processes=processes, sends=sends)
-    assert {as_in_bss(state) for state in ours.states} == bss.states
+    assert {to_bss_state(state) for state in ours.states} == bss.states
     for state, edges in ours.edges.items():
-        ends = sorted(hash(as_in_bss(after)) for _, after in edges)
-        assert ends == sorted(hash(after) for _, after in bss.edges[as_in_bss(state)])
+        ends = sorted(hash(to_bss_state(after)) for _, after in edges)
+        assert ends == sorted(hash(after) for _, after in bss.edges[to_bss_state(state)])
     assert (ours.transitions, bss.violated) == (bss.transitions, {})
 
 

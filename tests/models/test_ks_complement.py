@@ -55,7 +55,7 @@ def test_what_nd_counts(letter: str, sizes: dict[int, int]) -> None:
     assert model.control_bytes(COPY) == 4 * 6 + 2 * 4 + 1
 
 
-def test_a_process_that_proc_lacks_is_lost_from_a_complement() -> None:
+def test_a_process_cannot_send_to_a_process_before_it_hears_of_it() -> None:
     model = KSComplementChanging()
     state = model.start(1, 3)
     assert (state.known, model.start(3, 3).known) == (2, 3)
@@ -72,7 +72,7 @@ def test_the_encoding_changes_no_run() -> None:
 
 
 @pytest.mark.sweep
-def test_proc_must_not_change() -> None:
+def test_a_changing_set_of_processes_violates_causal_order() -> None:
     """3 multicasts: the shortest run that is not causal has 8 steps."""
     found = explored(KSComplementChanging())
     assert (len(found.states), found.transitions, found.violated) == (18899, 47463, {"CausalOrder": 8})

@@ -11,10 +11,10 @@ import pytest
 from precede.models import Message, Packet, Step
 from precede.models.ks_differences import Difference, KSDifferences
 from reference_explorer import explored
-from scripted_run import followed, receive, send
+from scripted_run import receive, run_script, send
 
 
-def sent(model: KSDifferences, state: Any, number: int, *dests: int) -> Step:
+def send_from_1(model: KSDifferences, state: Any, number: int, *dests: int) -> Step:
     step = model.send(state, Message(1, number, frozenset(dests)))
     assert isinstance(step, Step)
     return step
@@ -29,7 +29,7 @@ def five_messages(model: KSDifferences) -> list[tuple[dict[tuple[int, int], set[
     """Process 1 sends to 2, to 3 twice, to 2 again, and to 3 again: the copies."""
     state, copies = model.start(1, 4), []
     for number, dests in enumerate([{2}, {3}, {3}, {2}, {3}], 1):
-        step = sent(model, state, number, *dests)
+        step = send_from_1(model, state, number, *dests)
         state = step.state
         copies += [contents(packet) for packet in step.packets]
     return copies
@@ -49,22 +49,22 @@ def test_the_receiver_rebuilds_o_m() -> None:
     model = KSDifferences()
     sender, receiver, rebuilt = model.start(1, 4), model.start(3, 4), []
     for number, dests in enumerate([{2}, {3}, {3}, {2}, {3}], 1):
-        step = sent(model, sender, number, *dests)
+        step = send_from_1(model, sender, number, *dests)
         sender = step.state
         for packet in step.packets:
             if packet.to == 3:
-                (after,) = listed(model.receive(receiver, packet))  # type: ignore[arg-type]
+                (after,) = as_step_list(model.receive(receiver, packet))  # type: ignore[arg-type]
                 receiver = after.state
                 rebuilt.append({st: set(D) for st, D in receiver.heard[0] if st[1]})
                 assert receiver.heard[0] == sender.told[2]
     assert rebuilt == [{(1, 1): {2}}, {(1, 1): {2}, (1, 2): {3}}, {(1, 3): {3}, (1, 4): {2}}]
 
 
-def listed(steps: Step | Iterable[Step] | None) -> list[Step]:
+def as_step_list(steps: Step | Iterable[Step] | None) -> list[Step]:
     return [] if steps is None else [steps] if isinstance(steps, Step) else list(steps)
 
 
-def test_what_went_out_once_on_every_channel_leaves_log() -> None:
+def test_ks_8d_drops_an_entry_once_it_was_sent_on_every_channel() -> None:
     """KS-8d: 1.2 to 3 is on the copies of 3.1 to 1 and of 3.2 to 2, and leaves LOG; 1.1 to 2 is covered by 3.2."""
     log, logs = frozenset({((1, 1), frozenset({2})), ((1, 2), frozenset({3}))}), {}
     for letter in "abd":
@@ -79,7 +79,7 @@ def test_what_went_out_once_on_every_channel_leaves_log() -> None:
     assert logs == {"a": {(1, 2)}, "b": {(1, 2)}, "d": set()}
 
 
-def test_what_was_told_once_is_told_for_good() -> None:
+def test_ks_8d_remembers_which_entries_were_sent() -> None:
     """KS-8d: 1.2 to 3 is back in LOG after a copy to 1 without it, and leaves LOG again at the next send."""
     model, entry = KSDifferences(duplicates="d"), ((1, 2), frozenset({3}))
     state = model.start(3, 3)
@@ -119,7 +119,7 @@ def test_three_processes_three_multicasts(
     assert ((len(found.states), found.transitions), found.violated) == (counts, violated)
 
 
-LEFT_OUT = [
+OMISSION_SCRIPT = [
     send(1, 2),
     send(1, 3),
     send(1, 3),
@@ -132,10 +132,10 @@ LEFT_OUT = [
 
 
 @pytest.mark.parametrize("letter", "ad")
-def test_leaving_entries_out_says_that_they_are_done_with(letter: str) -> None:
+def test_omitting_entries_without_removals_violates_causal_order(letter: str) -> None:
     """FIFO channels, 4 unicasts; the run is a shortest one."""
-    assert followed(KSDifferences(duplicates=letter), *LEFT_OUT).wrong == {"CausalOrder"}
+    assert run_script(KSDifferences(duplicates=letter), *OMISSION_SCRIPT).wrong == {"CausalOrder"}
 
 
 def test_differences_with_removals_keep_the_order() -> None:
-    assert followed(KSDifferences(), *LEFT_OUT).wrong == set()
+    assert run_script(KSDifferences(), *OMISSION_SCRIPT).wrong == set()

@@ -16,7 +16,7 @@ EMPTY = frozenset[int]()
 LOG: FrozenEntries = frozenset({((1, 1), frozenset({2, 3})), ((3, 2), frozenset({2})), ((2, 0), EMPTY)})
 
 
-def joined(identity: str, process: int, **parameters: int) -> Any:
+def state_after_join(identity: str, process: int, **parameters: int) -> Any:
     """The state of a process of 1..4, with LOG and SR[3] = 2, after 4 has taken the place of 3."""
     model = KSDynamic(identity=identity, **parameters)
     state = model.start(process, 4)
@@ -34,15 +34,15 @@ def joined(identity: str, process: int, **parameters: int) -> Any:
     ],
 )
 def test_what_the_others_do_when_a_process_joins(identity: str, SR: tuple[int, ...], log: set[Any]) -> None:
-    state = joined(identity, 1)
+    state = state_after_join(identity, 1)
     assert (state.ks.SR, set(state.ks.LOG), state.view) == (SR, log, 1)
     new = {"a": set(), "b": {((3, 0), EMPTY)}, "c": {((4, 0), EMPTY)}, "d": {((3, INCARNATION), EMPTY)}}[identity]
-    assert set(joined(identity, 1, announced=0).ks.LOG) == log - new
+    assert set(state_after_join(identity, 1, announced=0).ks.LOG) == log - new
 
 
 def test_who_may_send_to_whom() -> None:
     model = KSDynamic()
-    old, new = model.start(1, 4), joined("c", 1)
+    old, new = model.start(1, 4), state_after_join("c", 1)
     may_send = {
         (view, d): model.send(state, Message(1, 1, frozenset({d}))) is not None
         for view, state in (("old", old), ("new", new))
@@ -51,8 +51,8 @@ def test_who_may_send_to_whom() -> None:
     assert [d for (view, d), may in may_send.items() if may and view == "old"] == [2, 3]
     assert [d for (view, d), may in may_send.items() if may and view == "new"] == [2, 4]
     assert model.send(model.start(4, 4), Message(4, 1, frozenset({1}))) is None
-    assert model.send(joined("c", 3), Message(3, 1, frozenset({1}))) is None
-    assert model.send(joined("c", 4), Message(4, 1, frozenset({1}))) is not None
+    assert model.send(state_after_join("c", 3), Message(3, 1, frozenset({1}))) is None
+    assert model.send(state_after_join("c", 4), Message(4, 1, frozenset({1}))) is not None
 
 
 @pytest.mark.parametrize(
@@ -60,13 +60,13 @@ def test_who_may_send_to_whom() -> None:
 )
 def test_what_the_message_of_a_new_process_is_called(identity: str, name: tuple[int, int]) -> None:
     model = KSDynamic(identity=identity)
-    step = model.send(joined(identity, 4), Message(4, 1, frozenset({1})))
+    step = model.send(state_after_join(identity, 4), Message(4, 1, frozenset({1})))
     assert isinstance(step, Step)
     (copy,) = step.packets
     assert (copy.sender, copy.to, copy.message) == (4, 1, Message(4, 1, frozenset({1})))
     after: Any = step.state
     assert (name, frozenset({1})) in after.ks.LOG
-    (received,) = list(model.receive(joined(identity, 1), copy) or ())  # type: ignore[call-overload]
+    (received,) = list(model.receive(state_after_join(identity, 1), copy) or ())  # type: ignore[call-overload]
     assert received.state.ks.SR[name[0] - 1] == name[1]
 
 
@@ -81,19 +81,19 @@ def test_views_change_together_or_one_by_one_the_new_process_first() -> None:
         assert later == ([] if together else [f"3 joins in the view of {p}" for p in (1, 2)])
 
 
-OLD_ENTRIES = {"NoNeedlessDelay": 3, "Delivery": 4, "CausalOrder": 6}
+STALE_ENTRY_VIOLATIONS = {"NoNeedlessDelay": 3, "Delivery": 4, "CausalOrder": 6}
 
 
 @pytest.mark.parametrize(
     ("identity", "together", "states", "violated"),
     [
-        ("a", 1, 331, OLD_ENTRIES),
+        ("a", 1, 331, STALE_ENTRY_VIOLATIONS),
         ("a", 0, 943, {"NoNeedlessDelay": 4, "Delivery": 6, "CausalOrder": 6}),
         ("b", 1, 424, {"Delivery": 4, "NoNeedlessDelay": 4, "CausalOrder": 6}),
         ("b", 0, 1271, {"CausalOrder": 6, "NoNeedlessDelay": 5, "Delivery": 6}),
         ("c", 1, 356, {}),
         ("c", 0, 1087, {}),
-        ("d", 1, 406, OLD_ENTRIES),
+        ("d", 1, 406, STALE_ENTRY_VIOLATIONS),
         pytest.param("d", 0, 1232, {"NoNeedlessDelay": 4, "Delivery": 6, "CausalOrder": 6}, marks=pytest.mark.sweep),
     ],
 )
@@ -110,7 +110,7 @@ def test_how_far_the_clock_of_a_reused_id_jumps_does_not_matter(monkeypatch: pyt
     has the timestamp of the last of them, and one state less.)"""
     monkeypatch.setattr(ks_dynamic, "INCARNATION", jump)
     found = explored(KSDynamic(identity="d"))
-    assert (len(found.states), found.transitions, found.violated) == (406, 567, OLD_ENTRIES)
+    assert (len(found.states), found.transitions, found.violated) == (406, 567, STALE_ENTRY_VIOLATIONS)
 
 
 def test_a_clock_that_starts_below_the_earlier_timestamps_is_not_the_same(monkeypatch: pytest.MonkeyPatch) -> None:

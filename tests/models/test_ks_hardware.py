@@ -16,25 +16,25 @@ LOG = {(4, 5): frozenset({1, 2, 3}), (4, 6): frozenset({1}), (4, 7): frozenset({
 SENT = Message(1, 1, frozenset({2, 3}))
 
 
-def sent(model: KS) -> Step:
+def send_step(model: KS) -> Step:
     step = model.send(KSState(1, 0, (0,) * 5, frozenset(LOG.items())), SENT)
     assert isinstance(step, Step)
     return step
 
 
 def test_all_copies_are_the_sender_s_log() -> None:
-    step = sent(KSHardware())
+    step = send_step(KSHardware())
     assert [(packet.to, dict(packet.control)) for packet in step.packets] == [(2, LOG), (3, LOG)]
-    assert step.state == sent(KS()).state
+    assert step.state == send_step(KS()).state
     assert KSHardware().control_units(step.packets[0]) == 4
-    assert [KS().control_units(packet) for packet in sent(KS()).packets] == [3, 3]
+    assert [KS().control_units(packet) for packet in send_step(KS()).packets] == [3, 3]
 
 
 @pytest.mark.parametrize("letter", "abc")
 def test_the_receiver_waits_and_stores_as_if_snd_2_had_been_carried_out(letter: str) -> None:
     model = KSHardware(reduction=letter)
     before = KSState(2, 0, (0,) * 5, frozenset({((3, 1), frozenset({4}))}))
-    hardware, software = sent(model).packets[0], sent(KS()).packets[0]
+    hardware, software = send_step(model).packets[0], send_step(KS()).packets[0]
     assert model.receive(before, hardware) is None
     delivered = before._replace(SR=(0, 0, 0, 7, 0))
     after: Any = model.receive(delivered, hardware)
@@ -42,7 +42,7 @@ def test_the_receiver_waits_and_stores_as_if_snd_2_had_been_carried_out(letter: 
 
 
 def test_the_copy_is_reduced_to_what_its_destination_would_have_got() -> None:
-    hardware, software = sent(KSHardware()).packets, sent(KS()).packets
+    hardware, software = send_step(KSHardware()).packets, send_step(KS()).packets
     assert tuple(map(KSHardware().reduced_copy, hardware)) == software
     kept = KSHardware(reduction="c").reduced_copy(hardware[1])
     assert kept.control == {((4, 5), frozenset({1, 3})), ((4, 6), frozenset({1})), ((4, 7), frozenset({5}))}

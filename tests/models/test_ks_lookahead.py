@@ -16,7 +16,7 @@ from precede.models.ks import Entries, KSState
 from precede.models.ks_arrival import ArrivalState, Copy
 from precede.models.ks_lookahead import KSLookahead
 from reference_explorer import explored
-from scripted_run import followed, receive, send
+from scripted_run import receive, run_script, send
 
 LOG: Entries = {(4, 1): frozenset({3, 5}), (4, 2): frozenset({5})}
 O_M: Entries = {(4, 1): frozenset({3}), (4, 3): frozenset({1}), (5, 1): frozenset({1, 2})}
@@ -25,12 +25,12 @@ WAITING = ArrivalState(KSState(1, 0, (0,) * 5, frozenset(LOG.items())))
 """Process 1 has not delivered 4.3 and 5.1, which O_M names."""
 
 
-def alternatives(steps: Step | Iterable[Step] | None) -> list[Step]:
+def as_step_list(steps: Step | Iterable[Step] | None) -> list[Step]:
     return [] if steps is None else [steps] if isinstance(steps, Step) else list(steps)
 
 
-def arrived(ahead: str, wait: str = "a", state: ArrivalState = WAITING) -> Any:
-    (step,) = alternatives(KSLookahead(ahead=ahead, wait=wait).receive(state, COPY))
+def state_after_arrival(ahead: str, wait: str = "a", state: ArrivalState = WAITING) -> Any:
+    (step,) = as_step_list(KSLookahead(ahead=ahead, wait=wait).receive(state, COPY))
     assert step.delivered == ()
     return step.state
 
@@ -51,7 +51,7 @@ def sets(entries: Iterable[Any]) -> dict[tuple[int, int], set[int]]:
 )
 def test_what_the_lookahead_makes_of_log(ahead: str, log: dict[tuple[int, int], set[int]]) -> None:
     """4.2 is not in O_M, which has 4.3: it is deleted, with every letter but e."""
-    state = arrived(ahead)
+    state = state_after_arrival(ahead)
     assert sets(state.ks.LOG) == log
     assert state.ks.SR == WAITING.ks.SR
     assert state.buffer == {Copy(COPY, COPY.control)}
@@ -59,38 +59,48 @@ def test_what_the_lookahead_makes_of_log(ahead: str, log: dict[tuple[int, int], 
 
 def test_a_copy_that_need_not_wait_is_delivered_on_arrival() -> None:
     ready = ArrivalState(WAITING.ks._replace(SR=(0, 0, 0, 3, 1)))
-    (step,) = alternatives(KSLookahead(ahead="a").receive(ready, COPY))
+    (step,) = as_step_list(KSLookahead(ahead="a").receive(ready, COPY))
     assert (step.delivered, step.state.buffer) == ((COPY.message,), frozenset())  # type: ignore[attr-defined]
     assert sets(step.state.ks.LOG) == {(4, 1): {3}, (4, 3): set(), (5, 1): {2}, (2, 1): {3}}  # type: ignore[attr-defined]
 
 
 def test_the_wait_ends_with_rcv_2_to_5_on_the_received_o_m() -> None:
     model = KSLookahead(ahead="b")
-    waiting = arrived("b")
-    assert alternatives(model.internal(waiting)) == []
+    waiting = state_after_arrival("b")
+    assert as_step_list(model.internal(waiting)) == []
     ready = waiting._replace(ks=waiting.ks._replace(SR=(0, 0, 0, 3, 1)))
-    (step,) = alternatives(model.internal(ready))
+    (step,) = as_step_list(model.internal(ready))
     assert (step.name, step.delivered, step.state.buffer) == ("deliver 2.1", (COPY.message,), frozenset())  # type: ignore[attr-defined]
     assert sets(step.state.ks.LOG) == {(4, 1): {3}, (4, 3): set(), (5, 1): {2}, (2, 1): {3}}  # type: ignore[attr-defined]
 
 
-def test_the_test_of_a_changed_o_m_may_not_find_what_it_has_to_wait_for() -> None:
+def test_ks_13c_tests_the_entries_as_the_lookahead_changed_them() -> None:
     """KS-13c: with KS-3c the removal of j has taken the wait away; with KS-3d the message waits for itself."""
-    tested = {ahead: {st for st, D in copy.tested if 1 in D} for ahead in "abcd" for copy in arrived(ahead, "c").buffer}
+    tested = {
+        ahead: {st for st, D in copy.tested if 1 in D}
+        for ahead in "abcd"
+        for copy in state_after_arrival(ahead, "c").buffer
+    }
     assert tested == {"a": {(4, 3), (5, 1)}, "b": {(4, 3), (5, 1)}, "c": set(), "d": {(4, 3), (5, 1), (2, 1)}}
 
 
 def test_waits_one_after_another_do_not_test_again_what_is_passed() -> None:
     """KS-13b: 4.3 is passed; when SR goes back, which it never does in a run, only 5.1 is tested."""
-    passed = arrived("e", "b", ArrivalState(WAITING.ks._replace(SR=(0, 0, 0, 3, 0))))
+    passed = state_after_arrival("e", "b", ArrivalState(WAITING.ks._replace(SR=(0, 0, 0, 3, 0))))
     assert [sets(copy.tested) for copy in passed.buffer] == [{(5, 1): {1, 2}}]
     back = passed._replace(ks=passed.ks._replace(SR=(0, 0, 0, 0, 1)))
-    assert len(alternatives(KSLookahead(wait="b").internal(back))) == 1
-    assert len(alternatives(KSLookahead().internal(back._replace(buffer=arrived("e").buffer)))) == 0
+    assert len(as_step_list(KSLookahead(wait="b").internal(back))) == 1
+    assert len(as_step_list(KSLookahead().internal(back._replace(buffer=state_after_arrival("e").buffer)))) == 0
 
 
-STORED = {"Minimality": 3, "RedundantInState": 3, "RedundantInPacket": 4, "MissingInState": 4, "MissingInPacket": 5}
-STORED_FIFO = {name: steps + 1 for name, steps in STORED.items()}
+WRONG_FACTS = {
+    "Minimality": 3,
+    "RedundantInState": 3,
+    "RedundantInPacket": 4,
+    "MissingInState": 4,
+    "MissingInPacket": 5,
+}
+WRONG_FACTS_FIFO = {name: steps + 1 for name, steps in WRONG_FACTS.items()}
 
 
 @pytest.mark.sweep
@@ -99,13 +109,13 @@ STORED_FIFO = {name: steps + 1 for name, steps in STORED.items()}
     [
         ({}, "unordered", 16398, {}),
         ({}, "fifo", 10521, {}),
-        ({"ahead": "a"}, "unordered", 18096, STORED | {"NoNeedlessDelay": 5, "CausalOrder": 6}),
-        ({"ahead": "a"}, "fifo", 10947, STORED_FIFO),
+        ({"ahead": "a"}, "unordered", 18096, WRONG_FACTS | {"NoNeedlessDelay": 5, "CausalOrder": 6}),
+        ({"ahead": "a"}, "fifo", 10947, WRONG_FACTS_FIFO),
         ({"ahead": "b"}, "unordered", 18570, {"Minimality": 5, "MissingInState": 5}),
         ({"ahead": "b"}, "fifo", 10875, {"Minimality": 6, "MissingInState": 6}),
-        ({"ahead": "c"}, "unordered", 19182, STORED | {"NoNeedlessDelay": 5}),
-        ({"ahead": "d"}, "unordered", 18870, STORED | {"NoNeedlessDelay": 5}),
-        ({"ahead": "d"}, "fifo", 11115, STORED_FIFO | {"NoNeedlessDelay": 6}),
+        ({"ahead": "c"}, "unordered", 19182, WRONG_FACTS | {"NoNeedlessDelay": 5}),
+        ({"ahead": "d"}, "unordered", 18870, WRONG_FACTS | {"NoNeedlessDelay": 5}),
+        ({"ahead": "d"}, "fifo", 11115, WRONG_FACTS_FIFO | {"NoNeedlessDelay": 6}),
     ],
     ids=str,
 )
@@ -133,14 +143,14 @@ def test_the_changed_o_m_breaks_the_wait(ahead: str, states: int, order: int | N
     assert (found.violated.get("CausalOrder"), found.violated.get("Delivery")) == (order, stuck)
 
 
-def test_one_test_or_one_after_another_is_the_same() -> None:
+def test_sequential_waits_are_equivalent_to_a_single_test() -> None:
     """KS-13b, 2 processes and 4 messages: SR never goes back."""
     found = explored(KSLookahead(wait="b"), processes=2, sends=4)
     assert (len(found.states), found.transitions, found.violated) == (480, 898, {})
 
 
 @pytest.mark.sweep
-def test_two_processes_find_the_removal_of_j_out() -> None:
+def test_ks_3c_violates_causal_order_with_two_processes() -> None:
     """KS-3c, 4 messages: 2 tells 1 that 1.1 and 1.2 are done with, while they wait at 2."""
     found = explored(KSLookahead(ahead="c"), processes=2, sends=4)
     assert (len(found.states), found.violated["CausalOrder"]) == (706, 7)
@@ -148,7 +158,7 @@ def test_two_processes_find_the_removal_of_j_out() -> None:
     assert [violated.get("CausalOrder") for violated in others] == [None] * 4
 
 
-UNORDERED = [
+UNORDERED_SCRIPT = [
     send(1, 2),
     send(2, 1, 3),
     receive(1, 2, 1),
@@ -160,7 +170,7 @@ UNORDERED = [
 """1.2 to 3 covers 2.1 to 3. It arrives at 2 and waits for 1.1; the lookahead strikes 2.1 to 3 from LOG, and 2.2 to 3
 carries neither 2.1 nor 1.2."""
 
-COVERED = [
+COVERED_SCRIPT = [
     send(1, 2, 3),
     send(2, 1, 3),
     receive(2, 1, 1),
@@ -172,7 +182,7 @@ COVERED = [
 ]
 """The same with FIFO channels: 2.2 to 1 covers 2.1 to 1, and waits at 3 for 1.1 on another channel."""
 
-NOT_DELIVERED = [
+NOT_DELIVERED_SCRIPT = [
     send(1, 2, 3),
     receive(3, 1, 1),
     send(3, 2),
@@ -188,20 +198,20 @@ NOT_DELIVERED = [
 @pytest.mark.parametrize(
     ("ahead", "channel", "script"),
     [
-        ("b", "unordered", UNORDERED),
-        ("a", "fifo", COVERED),
-        ("b", "fifo", COVERED),
-        ("c", "fifo", NOT_DELIVERED),
+        ("b", "unordered", UNORDERED_SCRIPT),
+        ("a", "fifo", COVERED_SCRIPT),
+        ("b", "fifo", COVERED_SCRIPT),
+        ("c", "fifo", NOT_DELIVERED_SCRIPT),
     ],
 )
 def test_the_lookahead_of_the_paper_is_not_causal_even_with_fifo_channels(
     ahead: str, channel: str, script: list[tuple[Any, ...]]
 ) -> None:
     """KS-3a, b and c with 4 multicasts; these runs are the shortest. No run of KS-3d on FIFO channels is not causal."""
-    assert followed(KSLookahead(ahead=ahead), *script, channel=channel).wrong == {"CausalOrder"}
+    assert run_script(KSLookahead(ahead=ahead), *script, channel=channel).wrong == {"CausalOrder"}
 
 
 @pytest.mark.parametrize("ahead", "de")
-@pytest.mark.parametrize("script", [UNORDERED, COVERED, NOT_DELIVERED])
-def test_without_it_or_with_all_that_arrived_the_last_message_waits(script: list[tuple[Any, ...]], ahead: str) -> None:
-    assert followed(KSLookahead(ahead=ahead), *script, channel="unordered").wrong == set()
+@pytest.mark.parametrize("script", [UNORDERED_SCRIPT, COVERED_SCRIPT, NOT_DELIVERED_SCRIPT])
+def test_ks_3d_and_3e_keep_causal_order_on_the_same_scripts(script: list[tuple[Any, ...]], ahead: str) -> None:
+    assert run_script(KSLookahead(ahead=ahead), *script, channel="unordered").wrong == set()

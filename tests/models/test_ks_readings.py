@@ -8,20 +8,20 @@ from functools import cache
 import pytest
 
 from precede.models.ks import KS
-from reference_explorer import Found, explored
+from reference_explorer import StateGraph, explored
 
 CHANNELS = ("unordered", "fifo")
-ORDERED = (8757, 17634)
+CAUSAL_ORDER_COUNTS = (8757, 17634)
 """States and transitions when every delivery is made exactly when causal order allows it."""
 
 
 @cache
-def found(channel: str = "unordered", self_addressed: str = "forbidden", **readings: str) -> Found:
+def explore_reading(channel: str = "unordered", self_addressed: str = "forbidden", **readings: str) -> StateGraph:
     bounds = {"processes": 3 if self_addressed == "forbidden" else 2}
     return explored(KS(**readings), channel=channel, self_addressed=self_addressed, **bounds)
 
 
-def counts(of: Found) -> tuple[int, int]:
+def counts(of: StateGraph) -> tuple[int, int]:
     return len(of.states), of.transitions
 
 
@@ -38,13 +38,13 @@ def counts(of: Found) -> tuple[int, int]:
 )
 def test_these_readings_make_no_difference(readings: dict[str, str]) -> None:
     """KS-6b, KS-6d, KS-14b, KS-34b."""
-    assert (counts(found(**readings)), found(**readings).violated) == (ORDERED, {})
+    assert (counts(explore_reading(**readings)), explore_reading(**readings).violated) == (CAUSAL_ORDER_COUNTS, {})
 
 
 @pytest.mark.sweep
 def test_one_copy_for_all_destinations_is_not_causal() -> None:
     """KS-6c: of two multicasts to 2 and 3, the second copy to 3 does not name the first."""
-    unordered, fifo = found(copies="c"), found("fifo", copies="c")
+    unordered, fifo = explore_reading(copies="c"), explore_reading("fifo", copies="c")
     missing = {"Minimality": 2, "MissingInPacket": 2}
     assert counts(unordered) == (10925, 22270)
     assert unordered.violated == missing | {"CausalOrder": 3, "NoNeedlessDelay": 5, "Delivery": 6}
@@ -54,17 +54,17 @@ def test_one_copy_for_all_destinations_is_not_causal() -> None:
 @pytest.mark.sweep
 def test_with_the_maximum_in_sr_a_lost_order_leaves_no_message_stuck() -> None:
     """KS-6c with KS-14b: SR goes back only where causal order is already lost."""
-    both = found(copies="c", last_delivered="b")
+    both = explore_reading(copies="c", last_delivered="b")
     assert both.violated == {"Minimality": 2, "MissingInPacket": 2, "CausalOrder": 3}
 
 
 def test_with_its_own_entry_no_message_is_ever_delivered() -> None:
     """KS-32b."""
-    stuck = found(own_entry="b")
+    stuck = explore_reading(own_entry="b")
     assert (counts(stuck), stuck.violated) == ((334, 576), {"Delivery": 1, "NoNeedlessDelay": 1})
 
 
-def sr_goes_back(of: Found) -> bool:
+def sr_decreases(of: StateGraph) -> bool:
     return any(
         later < earlier
         for before, edges in of.edges.items()
@@ -77,8 +77,8 @@ def sr_goes_back(of: Found) -> bool:
 @pytest.mark.sweep
 def test_sr_never_decreases_on_either_channel() -> None:
     """KS-1; so KS-14a and b, and the waits of KS-13a and b, come to the same."""
-    assert not sr_goes_back(found()) and not sr_goes_back(found("fifo"))
-    assert sr_goes_back(found(copies="c"))
+    assert not sr_decreases(explore_reading()) and not sr_decreases(explore_reading("fifo"))
+    assert sr_decreases(explore_reading(copies="c"))
 
 
 @pytest.mark.sweep(
@@ -100,7 +100,7 @@ def test_self_addressed_messages(
 ) -> None:
     """KS-7, 2 processes: b and d are exact; c keeps the own id, which is redundant, and orders all the same."""
     for letter, violated in (("b", {}), ("c", redundant), ("d", {})):
-        of = found(channel, self_addressed, own_copy=letter)
+        of = explore_reading(channel, self_addressed, own_copy=letter)
         assert (counts(of), of.violated) == (states, violated)
 
 
@@ -108,6 +108,6 @@ def test_self_addressed_messages(
 def test_removing_the_receiver_from_log_loses_its_own_messages_to_itself() -> None:
     """KS-34b with self-addressed messages in the network: an outstanding own copy is no longer named."""
     missing = {"Minimality": 3, "MissingInState": 3, "MissingInPacket": 4}
-    assert found("unordered", "network", removal="b").violated == missing | {"CausalOrder": 5}
-    assert found("fifo", "network", removal="b").violated == missing
-    assert found("unordered", "at-send", removal="b").violated == {}
+    assert explore_reading("unordered", "network", removal="b").violated == missing | {"CausalOrder": 5}
+    assert explore_reading("fifo", "network", removal="b").violated == missing
+    assert explore_reading("unordered", "at-send", removal="b").violated == {}

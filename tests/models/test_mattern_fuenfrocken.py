@@ -10,13 +10,13 @@ import pytest
 
 from precede.models import Message, Packet, Signal, Step, Steps
 from precede.models.mattern_fuenfrocken import ACKNOWLEDGE, RELEASE, MatternFuenfrocken, MFState
-from reference_explorer import Found, Global, Transit, explored
+from reference_explorer import ReferenceState, StateGraph, Transit, explored
 
 TO_2, TO_3 = Message(1, 1, frozenset({2})), Message(1, 2, frozenset({3}))
 BOTH = Message(1, 1, frozenset({2, 3}))
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -27,21 +27,21 @@ def acknowledgement(sender: int, to: int, number: int) -> Signal:
 
 def test_the_application_never_waits_and_the_transport_waits_for_the_acknowledgement() -> None:
     model = MatternFuenfrocken()
-    first = one(model.send(model.start(1, 3), TO_2))
+    first = single_step(model.send(model.start(1, 3), TO_2))
     assert first.packets == (Packet(1, 2, TO_2, None),)
-    second = one(model.send(first.state, TO_3))
+    second = single_step(model.send(first.state, TO_3))
     assert second.packets == ()
     assert [message for message, _ in second.state.OUT] == [TO_2, TO_3]
-    third = one(model.signal(second.state, acknowledgement(2, 1, 1)))
+    third = single_step(model.signal(second.state, acknowledgement(2, 1, 1)))
     assert third.packets == (Packet(1, 3, TO_3, None),)
     assert third.state == MFState(1, ((TO_3, TO_3.dests),), TO_3.dests)
-    assert one(model.signal(third.state, acknowledgement(3, 1, 2))) == Step(MFState(1))
+    assert single_step(model.signal(third.state, acknowledgement(3, 1, 2))) == Step(MFState(1))
 
 
 @pytest.mark.parametrize("letter", ["a", "b"])
 def test_when_a_message_is_acknowledged(letter: str) -> None:
     model = MatternFuenfrocken(acknowledged=letter)
-    arrival = one(model.receive(MFState(2), Packet(1, 2, TO_2, None)))
+    arrival = single_step(model.receive(MFState(2), Packet(1, 2, TO_2, None)))
     (delivery,) = model.internal(arrival.state)
     assert (arrival.state.IN, arrival.delivered, delivery.delivered) == ((TO_2,), (), (TO_2,))
     sent = (acknowledgement(2, 1, 1),)
@@ -58,25 +58,25 @@ def test_what_the_application_may_take(letter: str, taken: list[Message]) -> Non
 
 def test_what_a_multicast_is() -> None:
     assert MatternFuenfrocken().send(MFState(1), BOTH) is None
-    in_turn = one(MatternFuenfrocken(multicast="b").send(MFState(1), BOTH))
+    in_turn = single_step(MatternFuenfrocken(multicast="b").send(MFState(1), BOTH))
     assert [packet.to for packet in in_turn.packets] == [2]
     assert [set(part) for _, part in in_turn.state.OUT] == [{2}, {3}]
-    at_once = one(MatternFuenfrocken(multicast="c").send(MFState(1), BOTH))
+    at_once = single_step(MatternFuenfrocken(multicast="c").send(MFState(1), BOTH))
     assert [packet.to for packet in at_once.packets] == [2, 3]
-    half = one(MatternFuenfrocken(multicast="c").signal(at_once.state, acknowledgement(2, 1, 1))).state
+    half = single_step(MatternFuenfrocken(multicast="c").signal(at_once.state, acknowledgement(2, 1, 1))).state
     assert (half.waiting, len(half.OUT)) == ({3}, 1)
 
 
 def test_a_held_message_is_released_when_all_copies_have_arrived() -> None:
     model = MatternFuenfrocken(multicast="d")
-    sent = one(model.send(MFState(1), BOTH)).state
-    held = one(model.receive(MFState(2), Packet(1, 2, BOTH, None))).state
+    sent = single_step(model.send(MFState(1), BOTH)).state
+    held = single_step(model.receive(MFState(2), Packet(1, 2, BOTH, None))).state
     assert list(model.internal(held)) == []
-    first = one(model.signal(sent, acknowledgement(3, 1, 1)))
+    first = single_step(model.signal(sent, acknowledgement(3, 1, 1)))
     assert first.packets == ()
-    second = one(model.signal(first.state, acknowledgement(2, 1, 1)))
+    second = single_step(model.signal(first.state, acknowledgement(2, 1, 1)))
     assert second.packets == (Signal(1, 2, (RELEASE, 1)), Signal(1, 3, (RELEASE, 1)))
-    (delivery,) = model.internal(one(model.signal(held, Signal(1, 2, (RELEASE, 1)))).state)
+    (delivery,) = model.internal(single_step(model.signal(held, Signal(1, 2, (RELEASE, 1)))).state)
     assert delivery.delivered == (BOTH,)
 
 
@@ -86,7 +86,7 @@ def test_a_packet_carries_nothing() -> None:
 
 
 @cache
-def three_unicasts(readings: str = "aaa") -> Found:
+def explore_three_unicasts(readings: str = "aaa") -> StateGraph:
     return explored(MatternFuenfrocken(*readings), sends=3)
 
 
@@ -101,7 +101,7 @@ def three_unicasts(readings: str = "aaa") -> Found:
     ],
 )
 def test_three_processes_three_unicasts(readings: str, states: int, transitions: int, violated: dict[str, int]) -> None:
-    found = three_unicasts(readings)
+    found = explore_three_unicasts(readings)
     assert (len(found.states), found.transitions, found.violated) == (states, transitions, violated)
 
 
@@ -120,7 +120,7 @@ def test_three_processes_two_multicasts(readings: str, states: int, violated: di
     assert (len(found.states), found.violated) == (states, violated)
 
 
-def in_transit(state: Global) -> list[Transit]:
+def in_transit(state: ReferenceState) -> list[Transit]:
     return [transit for transit, _ in state.network]  # type: ignore[misc]
 
 
@@ -128,35 +128,33 @@ def in_transit(state: Global) -> list[Transit]:
 def test_no_sender_has_more_than_one_message_without_acknowledgement() -> None:
     """C-B-2: of one sender at most one packet or acknowledgement is in transit."""
     most = 0
-    for state in three_unicasts().states:
+    for state in explore_three_unicasts().states:
         for p in (1, 2, 3):
             own = [t for t in in_transit(state) if p == (t.packet.sender if t.sent else t.packet.to)]
             most = max(most, len(own))
     assert most == 1
 
 
-def arrived(state: Global, message: Message) -> bool:
+def has_arrived(state: ReferenceState, message: Message) -> bool:
     (d,) = message.dests
     there: Any = state.locals[d - 1]
     return (message.sender, message.number) in there.past.delivered_at(d) or message in there.state.IN
 
 
 @pytest.mark.sweep
-def test_a_transmitted_message_comes_after_the_arrival_of_all_before_it_not_after_their_delivery_or_its_own_send() -> (
-    None
-):
+def test_transmission_waits_for_arrival_but_not_delivery_of_earlier_messages() -> None:
     """KS-28, with M before M': Arrive(M) precedes the transmission of M'; it may follow Send(M'), and M may be
     undelivered when M' is transmitted. (Kshemkalyani and Singhal, Section 7.1: Delivery(M) precedes Send(M').)"""
     late_delivery = late_arrival = False
-    for state in three_unicasts().states:
+    for state in explore_three_unicasts().states:
         for sent in (t.sent for t in in_transit(state) if t.sent):
             for earlier in sent.past.sent:
-                assert arrived(state, earlier.message)
+                assert has_arrived(state, earlier.message)
                 late_delivery |= any(
                     (earlier.id, d) not in state.locals[d - 1].past.delivered for d in earlier.message.dests
                 )
         for sent in (s for local in state.locals for s in local.past.sent):
-            late_arrival |= any(not arrived(state, earlier.message) for earlier in sent.past.sent)
+            late_arrival |= any(not has_arrived(state, earlier.message) for earlier in sent.past.sent)
     assert late_delivery and late_arrival
 
 
@@ -167,7 +165,7 @@ def test_a_released_message_must_keep_the_place_of_its_arrival(channel: str, sho
 
     class PlacedAtRelease(MatternFuenfrocken):
         def signal(self, state: MFState, signal: Signal) -> Steps:
-            step = one(super().signal(state, signal))
+            step = single_step(super().signal(state, signal))
             kind, number = signal.control
             if kind != RELEASE:
                 return step

@@ -49,7 +49,7 @@ class Network:
             yield
 
 
-def test_two_senders_keep_a_cykas_process_silent_for_ever_under_every_reading():
+def test_two_senders_starve_a_cykas_process_under_every_reading():
     """Each turn receives all older packets and ends in the same situation, apart from the numbers of messages."""
     wanted = Message(2, 1, frozenset({1}))
     for letters in product("abc", "abc", "abc", "ab"):

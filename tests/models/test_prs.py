@@ -21,7 +21,7 @@ def cb(*sets: set[tuple[int, int]]) -> Barriers:
     return tuple(map(frozenset, sets))
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -30,26 +30,29 @@ STATE = PRSState(1, 4, ZERO, cb({(2, 1)}, {(3, 1)}, {(1, 4), (2, 1)}, {(1, 3)}))
 """Process 1 of 4, the last of whose four messages went to 3."""
 
 
-def carried(letter: str) -> list[Barriers]:
-    return [packet.control for packet in one(PRS(carried=letter).send(STATE, Message(1, 5, frozenset({2, 3})))).packets]
+def carried_barriers(letter: str) -> list[Barriers]:
+    return [
+        packet.control
+        for packet in single_step(PRS(carried=letter).send(STATE, Message(1, 5, frozenset({2, 3})))).packets
+    ]
 
 
 def test_a_copy_carries_cb_before_the_message() -> None:
-    assert carried("a") == [STATE.CB, STATE.CB]
+    assert carried_barriers("a") == [STATE.CB, STATE.CB]
 
 
-def test_under_prs_4b_it_leaves_out_what_is_about_the_other_destinations() -> None:
-    to_2, to_3 = carried("b")
+def test_prs_4b_omits_the_barriers_of_the_other_destinations() -> None:
+    to_2, to_3 = carried_barriers("b")
     assert to_2 == cb({(2, 1)}, {(3, 1)}, set(), {(1, 3)})
     assert to_3 == cb({(2, 1)}, set(), {(1, 4), (2, 1)}, {(1, 3)})
-    assert (carried("c"), carried("d")) == (carried("a"), carried("b"))
+    assert (carried_barriers("c"), carried_barriers("d")) == (carried_barriers("a"), carried_barriers("b"))
 
 
 @pytest.mark.parametrize(
     ("letter", "to_2", "to_3"), [("a", {(1, 5)}, {(1, 5)}), ("b", {(1, 5), (3, 1)}, {(1, 5), (2, 1)})]
 )
 def test_s3_replaces_or_unites(letter: str, to_2: set[tuple[int, int]], to_3: set[tuple[int, int]]) -> None:
-    state = one(PRS(barrier=letter).send(STATE, Message(1, 5, frozenset({2, 3})))).state
+    state = single_step(PRS(barrier=letter).send(STATE, Message(1, 5, frozenset({2, 3})))).state
     assert state == PRSState(1, 5, ZERO, cb({(2, 1)}, to_2, to_3, {(1, 3)}))
 
 
@@ -57,39 +60,39 @@ def test_d1_waits_for_the_pairs_of_the_receiver_alone() -> None:
     copy = Packet(4, 1, Message(4, 1, frozenset({1})), cb({(2, 2)}, {(3, 9)}, set(), set()))
     assert PRS().receive(STATE, copy) is None
     known = STATE._replace(DELIV=(ZERO[0], (2, 0, 0, 0), ZERO[0], ZERO[0]))
-    assert one(PRS().receive(known, copy)).delivered == (copy.message,)
+    assert single_step(PRS().receive(known, copy)).delivered == (copy.message,)
 
 
 COPY = Packet(2, 1, Message(2, 3, frozenset({1, 3})), cb(set(), {(3, 1), (1, 2)}, {(1, 4)}, {(1, 2), (3, 7)}))
 """A message of 2 to 1 and 3; 2 has delivered message 1 of 3 and 2 of 1."""
 
 
-def received(**readings: str) -> PRSState:
-    state: PRSState = one(PRS(**readings).receive(STATE, COPY)).state
+def state_after_receive(**readings: str) -> PRSState:
+    state: PRSState = single_step(PRS(**readings).receive(STATE, COPY)).state
     return state
 
 
 def test_the_receiver_learns_unites_and_prunes() -> None:
-    state = received()
+    state = state_after_receive()
     assert state.DELIV == ((0, 2, 0, 0), (3, 0, 0, 0), (0, 1, 0, 0), (0, 0, 0, 0))
     assert cb({(2, 3)}, set(), {(1, 4), (2, 3)}, {(1, 3), (3, 7)}) == state.CB
 
 
 def test_without_learning_nothing_is_pruned_but_what_is_delivered_here() -> None:
-    state = received(steps="b")
+    state = state_after_receive(steps="b")
     assert (ZERO[0], (3, 0, 0, 0), ZERO[0], ZERO[0]) == state.DELIV
     assert state.CB[1] == {(3, 1), (1, 2)}
-    assert received(own_pairs="c") == state
-    assert received(steps="d") == state
+    assert state_after_receive(own_pairs="c") == state
+    assert state_after_receive(steps="d") == state
 
 
 def test_without_pruning_what_is_learned_stays_in_cb() -> None:
-    assert received(steps="c") == received()._replace(CB=received(steps="d").CB)
+    assert state_after_receive(steps="c") == state_after_receive()._replace(CB=state_after_receive(steps="d").CB)
 
 
 def test_d4_unites_under_prs_2b() -> None:
     copy = COPY._replace(control=cb(set(), set(), {(4, 1)}, set()))
-    rows = {letter: one(PRS(barrier=letter).receive(STATE, copy)).state.CB[2] for letter in ("a", "b")}
+    rows = {letter: single_step(PRS(barrier=letter).receive(STATE, copy)).state.CB[2] for letter in ("a", "b")}
     assert rows == {"a": {(1, 4), (2, 3)}, "b": {(1, 4), (2, 3), (4, 1)}}
 
 
@@ -98,8 +101,8 @@ def test_self_addressed_messages_by_prs_1() -> None:
     passes = {}
     for letter in "bcd":
         model = PRS(own_pairs=letter)
-        first = one(model.send(model.start(1, 2), Message(1, 1, frozenset({1}))))
-        second = one(model.send(first.state, Message(1, 2, frozenset({1}))))
+        first = single_step(model.send(model.start(1, 2), Message(1, 1, frozenset({1}))))
+        second = single_step(model.send(first.state, Message(1, 2, frozenset({1}))))
         passes[letter] = model.receive(second.state, second.packets[0]) is not None
     assert passes == {"b": False, "c": False, "d": True}
     assert [PRS(own_pairs=letter).self_addressed for letter in "abcd"] == [False, True, True, True]

@@ -11,7 +11,7 @@ from precede.checker.bounds import Bounds
 from precede.models import Message, Packet, Signal, Step
 from precede.models.psync import Psync, PsyncState
 from precede.models.psync_requests import PsyncRequests, PsyncRequestsState
-from reference_explorer import Found, ReferenceExplorer, explored
+from reference_explorer import ReferenceExplorer, StateGraph, explored
 
 NONE = frozenset[Message]()
 M1, M2, M3 = (Message(p, 1, frozenset({1, 2, 3}) - {p}) for p in (1, 2, 3))
@@ -20,15 +20,15 @@ VIEW = frozenset({(M1, NONE), (M2, frozenset({M1})), (M3, frozenset({M1}))})
 """2 and 3 have both followed 1.1, and not each other."""
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
 
 def test_a_copy_names_the_leaves_of_the_view_and_becomes_the_only_leaf() -> None:
-    step = one(Psync().send(PsyncState(1, 3, VIEW), NEXT))
+    step = single_step(Psync().send(PsyncState(1, 3, VIEW), NEXT))
     assert [(packet.to, packet.control) for packet in step.packets] == [(2, {M2, M3}), (3, {M2, M3})]
-    following = one(Psync().send(step.state, Message(1, 3, M1.dests)))
+    following = single_step(Psync().send(step.state, Message(1, 3, M1.dests)))
     assert following.packets[0].control == {NEXT}
 
 
@@ -36,7 +36,7 @@ def test_d1_waits_for_all_that_is_named() -> None:
     copy = Packet(1, 2, NEXT, frozenset({M2, M3}))
     for known in (VIEW - {(M3, frozenset({M1}))}, frozenset[Any]()):
         assert Psync().receive(PsyncState(2, 3, known), copy) is None
-    step = one(Psync().receive(PsyncState(2, 3, VIEW), copy))
+    step = single_step(Psync().receive(PsyncState(2, 3, VIEW), copy))
     assert step == Step(PsyncState(2, 3, VIEW | {(NEXT, frozenset({M2, M3}))}), (), (NEXT,))
 
 
@@ -46,14 +46,14 @@ def test_ps_1_where_a_named_message_is_not_addressed_to_the_receiver() -> None:
     assert Psync().send(Psync().start(1, 3), to_3) is None
     for letter, delivers in (("b", False), ("c", True)):
         model = Psync(subsets=letter)
-        state = one(model.send(model.start(1, 3), to_3)).state
-        packet = one(model.send(state, to_2)).packets[0]
+        state = single_step(model.send(model.start(1, 3), to_3)).state
+        packet = single_step(model.send(state, to_2)).packets[0]
         assert packet.control == {to_3}
         assert (model.receive(model.start(2, 3), packet) is not None) == delivers
 
 
 def test_the_own_copy_is_delivered_at_once_and_changes_nothing() -> None:
-    step = one(Psync().receive(PsyncState(1, 3, VIEW), Packet(1, 1, M1, frozenset({NEXT}))))
+    step = single_step(Psync().receive(PsyncState(1, 3, VIEW), Packet(1, 1, M1, frozenset({NEXT}))))
     assert step == Step(PsyncState(1, 3, VIEW), (), (M1,))
 
 
@@ -89,47 +89,47 @@ def test_three_unicasts(letter: str, channel: str, states: int, shortest: dict[s
     assert {n: s for n, s in found.violated.items() if n in ("CausalOrder", "Delivery", "NoNeedlessDelay")} == shortest
 
 
-def test_without_requests_a_lost_message_holds_up_what_follows_and_a_duplicate_is_delivered_twice() -> None:
+def test_without_requests_a_loss_blocks_and_a_duplicate_is_delivered_twice() -> None:
     assert explored(Psync(), sends=2, losses=1).violated == {"Delivery": 3}
     assert explored(Psync(), sends=2, duplicates=1).violated == {"Integrity": 4}
 
 
-ASKING = PsyncRequests()
+WITH_REQUESTS = PsyncRequests()
 
 
-def test_what_is_missing_is_asked_of_who_named_it_and_then_delivered_first() -> None:
+def test_a_missing_predecessor_is_requested_and_delivered_first() -> None:
     """3 gets 2.1, which follows 1.1, before 1.1."""
-    state: PsyncRequestsState = ASKING.start(3, 3)
-    step = one(ASKING.receive(state, Packet(2, 3, M2, frozenset({M1}))))
+    state: PsyncRequestsState = WITH_REQUESTS.start(3, 3)
+    step = single_step(WITH_REQUESTS.receive(state, Packet(2, 3, M2, frozenset({M1}))))
     assert (step.delivered, step.packets) == ((), (Signal(3, 2, M1),))
     assert step.state.held == {(M2, frozenset({M1}))}
-    asked = ASKING.start(2, 3)._replace(G=frozenset({(M1, NONE), (M2, frozenset({M1}))}))
-    answer = one(ASKING.signal(asked, Signal(3, 2, M1)))
+    asked = WITH_REQUESTS.start(2, 3)._replace(G=frozenset({(M1, NONE), (M2, frozenset({M1}))}))
+    answer = single_step(WITH_REQUESTS.signal(asked, Signal(3, 2, M1)))
     assert answer == Step(asked, (Packet(2, 3, M1, NONE),))
-    after = one(ASKING.receive(step.state, answer.packets[0]))
+    after = single_step(WITH_REQUESTS.receive(step.state, answer.packets[0]))
     assert after.delivered == (M1, M2)
     assert after.state == state._replace(G=asked.G)
-    assert one(ASKING.receive(after.state, Packet(1, 3, M1, NONE))) == Step(after.state)
+    assert single_step(WITH_REQUESTS.receive(after.state, Packet(1, 3, M1, NONE))) == Step(after.state)
 
 
-def test_what_is_held_already_is_not_asked_for() -> None:
-    state = ASKING.start(3, 3)._replace(held=frozenset({(M2, frozenset({M1}))}))
-    step = one(ASKING.receive(state, Packet(1, 3, NEXT, frozenset({M2}))))
+def test_a_buffered_message_is_not_requested() -> None:
+    state = WITH_REQUESTS.start(3, 3)._replace(held=frozenset({(M2, frozenset({M1}))}))
+    step = single_step(WITH_REQUESTS.receive(state, Packet(1, 3, NEXT, frozenset({M2}))))
     assert (step.packets, step.delivered) == ((), ())
-    assert one(ASKING.receive(state, Packet(2, 3, M2, frozenset({M1})))) == Step(state)
+    assert single_step(WITH_REQUESTS.receive(state, Packet(2, 3, M2, frozenset({M1})))) == Step(state)
 
 
 def test_a_request_is_repeated_as_often_as_the_parameter_says() -> None:
-    state = ASKING.start(3, 3)._replace(held=frozenset({(M2, frozenset({M1}))}))
-    assert list(ASKING.internal(state)) == []
+    state = WITH_REQUESTS.start(3, 3)._replace(held=frozenset({(M2, frozenset({M1}))}))
+    assert list(WITH_REQUESTS.internal(state)) == []
     [repeat] = PsyncRequests(repeats=1).internal(state)
     assert (repeat.name, repeat.packets) == ("ask 2 again for 1.1", (Signal(3, 2, M1),))
     assert list(PsyncRequests(repeats=1).internal(repeat.state)) == []
-    answered = one(PsyncRequests(repeats=1).receive(repeat.state, Packet(2, 3, M1, NONE)))
+    answered = single_step(PsyncRequests(repeats=1).receive(repeat.state, Packet(2, 3, M1, NONE)))
     assert answered.state.again == ()
 
 
-def held_for_ever(model: PsyncRequests, **bounds: Any) -> tuple[Found, int]:
+def explore_and_count_stuck(model: PsyncRequests, **bounds: Any) -> tuple[StateGraph, int]:
     """The states, and how many of those in which nothing moves have a message that arrived and is not delivered."""
     naive = ReferenceExplorer(model, Bounds(**({"dests": model.load} | bounds)))
     found = naive.explore(50_000)
@@ -151,10 +151,10 @@ def held_for_ever(model: PsyncRequests, **bounds: Any) -> tuple[Found, int]:
     ],
     ids=str,
 )
-def test_whatever_a_message_that_arrived_follows_is_recovered(
+def test_requests_recover_the_predecessors_of_an_arrived_message(
     repeats: int, bounds: dict[str, Any], states: int, held: int, shortest: dict[str, int]
 ) -> None:
     """One loss more than there are requests, or the crash of who named it, leaves a message waiting for ever. Nobody
     asks for a lost message that no other names: Delivery needs more than requests."""
-    found, stuck = held_for_ever(PsyncRequests(repeats=repeats), **bounds)
+    found, stuck = explore_and_count_stuck(PsyncRequests(repeats=repeats), **bounds)
     assert (len(found.states), stuck, found.violated) == (states, held, shortest)

@@ -16,7 +16,7 @@ from precede.checker.loading import load_model
 from precede.models.catalog import CATALOG
 
 SECONDS = 60
-TOO_MANY = ("birman-joseph-stable", "mostefaoui-raynal", "abcast", "lamport")
+TOO_LARGE = ("birman-joseph-stable", "mostefaoui-raynal", "abcast", "lamport")
 """Acknowledgements of every copy and nulls of every group multiply the states."""
 
 COUNTS = {
@@ -66,8 +66,8 @@ COUNTS = {
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("name", [name for name in CATALOG if name not in TOO_MANY])
-def test_a_model_is_exhausted_in_less_than_a_minute_and_keeps_its_claims(name: str) -> None:
+@pytest.mark.parametrize("name", [name for name in CATALOG if name not in TOO_LARGE])
+def test_a_model_is_fully_explored_within_a_minute_and_its_claims_hold(name: str) -> None:
     loaded = load_model(name)
     bounds = Bounds(3, 4, None, loaded.model.load, loaded.model.channel)
     claims = type(loaded.model).claims

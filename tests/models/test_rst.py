@@ -13,15 +13,15 @@ from reference_explorer import explored
 ZERO = ((0, 0, 0), (0, 0, 0), (0, 0, 0))
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
 
 def test_a_copy_carries_sent_as_it_was_before_its_own_message() -> None:
     model = RST()
-    first = one(model.send(model.start(1, 3), Message(1, 1, frozenset({2, 3}))))
-    second = one(model.send(first.state, Message(1, 2, frozenset({3}))))
+    first = single_step(model.send(model.start(1, 3), Message(1, 1, frozenset({2, 3}))))
+    second = single_step(model.send(first.state, Message(1, 2, frozenset({3}))))
     assert [(packet.to, packet.control) for packet in first.packets] == [(2, ZERO), (3, ZERO)]
     assert second.packets[0].control == ((0, 1, 1), (0, 0, 0), (0, 0, 0))
     assert second.state.SENT == ((0, 1, 2), (0, 0, 0), (0, 0, 0))
@@ -30,20 +30,21 @@ def test_a_copy_carries_sent_as_it_was_before_its_own_message() -> None:
 def test_the_triangle_waits_for_the_direct_message() -> None:
     """1 tells 3, then 2; 2 tells 3: at 3 the message of 2 waits for the one of 1."""
     model = RST()
-    to_3 = one(model.send(model.start(1, 3), Message(1, 1, frozenset({3}))))
-    to_2 = one(model.send(to_3.state, Message(1, 2, frozenset({2}))))
-    at_2 = one(model.receive(model.start(2, 3), to_2.packets[0]))
-    late = one(model.send(at_2.state, Message(2, 1, frozenset({3})))).packets[0]
+    to_3 = single_step(model.send(model.start(1, 3), Message(1, 1, frozenset({3}))))
+    to_2 = single_step(model.send(to_3.state, Message(1, 2, frozenset({2}))))
+    at_2 = single_step(model.receive(model.start(2, 3), to_2.packets[0]))
+    late = single_step(model.send(at_2.state, Message(2, 1, frozenset({3})))).packets[0]
     assert model.receive(model.start(3, 3), late) is None
-    at_3 = one(model.receive(model.start(3, 3), to_3.packets[0]))
-    assert one(model.receive(at_3.state, late)).delivered == (late.message,)
+    at_3 = single_step(model.receive(model.start(3, 3), to_3.packets[0]))
+    assert single_step(model.receive(at_3.state, late)).delivered == (late.message,)
 
 
 def test_the_receiver_records_the_copies_to_all_destinations() -> None:
     message = Message(1, 1, frozenset({2, 3}))
     packet = Packet(1, 2, message, ZERO)
     recorded = {
-        letter: one(RST(recorded=letter).receive(RST().start(2, 3), packet)).state.SENT[0] for letter in ("a", "b", "c")
+        letter: single_step(RST(recorded=letter).receive(RST().start(2, 3), packet)).state.SENT[0]
+        for letter in ("a", "b", "c")
     }
     assert recorded == {"a": (0, 1, 1), "b": (0, 1, 0), "c": (0, 0, 0)}
 
@@ -52,7 +53,7 @@ def test_order_of_increment_and_maximum() -> None:
     """Process 2 knows of one message from 1 to 3 that is not on the copy; the copy is the first of two to both."""
     state = RSTState(2, ((0, 0, 1), (0, 0, 0), (0, 0, 0)), (0, 0, 0))
     packet = Packet(1, 2, Message(1, 1, frozenset({2, 3})), ZERO)
-    rows = {letter: one(RST(order=letter).receive(state, packet)).state.SENT[0] for letter in ("a", "b", "c")}
+    rows = {letter: single_step(RST(order=letter).receive(state, packet)).state.SENT[0] for letter in ("a", "b", "c")}
     assert rows == {"a": (0, 1, 1), "b": (0, 1, 2), "c": (0, 1, 2)}
 
 
@@ -62,8 +63,8 @@ def test_own_copy_is_counted_by_its_reading() -> None:
     rows = {}
     for letter in ("b", "c", "d"):
         model = RST(own_copy=letter)
-        sent = one(model.send(model.start(1, 2), message))
-        rows[letter] = one(model.receive(sent.state, sent.packets[0])).state.SENT[0]
+        sent = single_step(model.send(model.start(1, 2), message))
+        rows[letter] = single_step(model.receive(sent.state, sent.packets[0])).state.SENT[0]
     assert rows == {"b": (1, 1), "c": (2, 2), "d": (1, 1)}
     assert [RST(own_copy=letter).self_addressed for letter in "abcd"] == [False, True, True, True]
 
@@ -75,15 +76,15 @@ def test_control_is_a_matrix_of_4_byte_counters() -> None:
 
 def test_rst_4b_counts_nothing_on_the_diagonal() -> None:
     model = RST(diagonal="b", own_copy="b")
-    sent = one(model.send(model.start(1, 2), Message(1, 1, frozenset({1, 2}))))
+    sent = single_step(model.send(model.start(1, 2), Message(1, 1, frozenset({1, 2}))))
     assert sent.state.SENT == ((0, 1), (0, 0))
-    assert one(model.receive(sent.state, sent.packets[0])).state.SENT == ((0, 1), (0, 0))
+    assert single_step(model.receive(sent.state, sent.packets[0])).state.SENT == ((0, 1), (0, 0))
     assert model.control_units(sent.packets[0]) == 2
 
 
 def test_rst_5b_puts_the_earlier_copies_on_the_later_ones() -> None:
     model = RST(copies="b")
-    sent = one(model.send(model.start(1, 4), Message(1, 1, frozenset({2, 3, 4}))))
+    sent = single_step(model.send(model.start(1, 4), Message(1, 1, frozenset({2, 3, 4}))))
     assert [packet.control[0] for packet in sent.packets] == [(0, 0, 0, 0), (0, 1, 0, 0), (0, 1, 1, 0)]
     assert sent.state.SENT[0] == (0, 1, 1, 1)
 
@@ -91,14 +92,14 @@ def test_rst_5b_puts_the_earlier_copies_on_the_later_ones() -> None:
 def test_rst_6b_keeps_one_cell_of_the_matrix() -> None:
     model = RST(maxima="b")
     packet = Packet(1, 2, Message(1, 2, frozenset({2, 3})), ((0, 1, 4), (0, 0, 0), (5, 0, 0)))
-    state = one(model.receive(RSTState(2, ZERO, (1, 0, 0)), packet)).state
+    state = single_step(model.receive(RSTState(2, ZERO, (1, 0, 0)), packet)).state
     assert state.SENT == ((0, 2, 0), (0, 0, 0), (0, 0, 0))
 
 
 def test_gk_19a_tests_what_the_receiver_knew_before() -> None:
     second = Packet(1, 2, Message(1, 2, frozenset({2})), ((0, 1, 0), (0, 0, 0), (0, 0, 0)))
     assert RST().receive(RST().start(2, 3), second) is None
-    overtaken = one(RST(tested="a").receive(RST().start(2, 3), second)).state
+    overtaken = single_step(RST(tested="a").receive(RST().start(2, 3), second)).state
     assert overtaken == RSTState(2, ((0, 2, 0), (0, 0, 0), (0, 0, 0)), (1, 0, 0))
     assert RST(tested="a").receive(overtaken, Packet(1, 2, Message(1, 1, frozenset({2})), ZERO)) is None
 
@@ -109,8 +110,8 @@ def test_x_5b_counts_nothing_twice() -> None:
     passes = {}
     for letter in "ab":
         model = RST(compared=letter)
-        once = one(model.receive(model.start(2, 2), first)).state
-        twice = one(model.receive(once, first)).state
+        once = single_step(model.receive(model.start(2, 2), first)).state
+        twice = single_step(model.receive(once, first)).state
         passes[letter] = model.receive(twice, third) is not None
     assert passes == {"a": True, "b": False}
     assert twice == RSTState(2, ((0, 1), (0, 0)), (frozenset({1}), frozenset()))
@@ -199,11 +200,11 @@ def test_prs_waits_for_the_last_message_or_for_the_message_itself(letter: str) -
     state = model.start(1, 3)
     for number in (2, 1):
         copy = Packet(2, 1, Message(2, number, frozenset({1})), (frozenset(),) * 3)
-        state = one(model.receive(state, copy)).state
+        state = single_step(model.receive(state, copy)).state
     waits_for_2 = Packet(3, 1, Message(3, 1, frozenset({1})), (frozenset({(2, 2)}), frozenset(), frozenset()))
     assert (model.receive(state, waits_for_2) is None) == (letter == "a")
     assert state.DELIV[1][0] == (1 if letter == "a" else {1, 2})
-    only_3 = one(
+    only_3 = single_step(
         model.receive(model.start(1, 3), Packet(2, 1, Message(2, 3, frozenset({1})), ((frozenset(),) * 3)))
     ).state
     assert (model.receive(only_3, waits_for_2) is None) == (letter == "b")

@@ -13,14 +13,14 @@ from precede.checker.bounds import Bounds
 from precede.models import Message, Model, Packet, Signal, Step, Steps
 from precede.models.sa import SA, SAState
 from precede.models.sa_matrix import Matrix, Vector, entries
-from reference_explorer import Found, Global, ReferenceExplorer, Transit, explored
+from reference_explorer import ReferenceExplorer, ReferenceState, StateGraph, Transit, explored
 
 
-def steps_of(steps: Steps) -> list[Step]:
+def as_step_list(steps: Steps) -> list[Step]:
     return [steps] if isinstance(steps, Step) else list(steps or ())
 
 
-def in_transit(found: Found) -> set[Packet | Signal]:
+def in_transit(found: StateGraph) -> set[Packet | Signal]:
     """Everything that is ever in an unordered channel."""
     transits = {item for state in found.states for item, _ in state.network}
     return {transit.packet for transit in transits if isinstance(transit, Transit)}
@@ -91,7 +91,7 @@ def test_processes_may_have_different_thresholds(first: int) -> None:
     assert set(explored(OwnThresholds(first=first), processes=3, sends=3).violated) <= {"NoNeedlessDelay"}
 
 
-def followed(model: Model, script: list[tuple[Any, ...]], **bounds: Any) -> tuple[Global, set[str]]:
+def run_script(model: Model, script: list[tuple[Any, ...]], **bounds: Any) -> tuple[ReferenceState, set[str]]:
     """The state after a script of sends (process, destinations) and receipts (process, sender, number), and what the
     last step violates."""
     within = Bounds(**({"processes": 4, "sends": 9} | bounds))
@@ -99,32 +99,34 @@ def followed(model: Model, script: list[tuple[Any, ...]], **bounds: Any) -> tupl
     state = naive.initial
     wrong: set[str] = set()
     for event in script:
-        ((state, wrong),) = [(after, wrong) for action, after, wrong in naive.steps(state) if named(action) == event]
+        ((state, wrong),) = [
+            (after, wrong) for action, after, wrong in naive.steps(state) if script_event(action) == event
+        ]
     return state, wrong
 
 
-def named(action: Any) -> tuple[Any, ...]:
+def script_event(action: Any) -> tuple[Any, ...]:
     if action[0] == "send":
         return action[1], action[2]
     packet = action[1].packet
     return (packet.to, *packet.message[:2]) if isinstance(packet, Packet) else ()
 
 
-def to(*dests: int) -> frozenset[int]:
+def dest_set(*dests: int) -> frozenset[int]:
     return frozenset(dests)
 
 
-BY_EIGHT = [
-    (4, to(2, 3)),
-    (1, to(2, 3, 4)),
-    (2, to(1, 4)),
+EIGHT_ENTRIES_SCRIPT = [
+    (4, dest_set(2, 3)),
+    (1, dest_set(2, 3, 4)),
+    (2, dest_set(1, 4)),
     (1, 2, 1),
     (4, 2, 1),
-    (2, to(3, 4)),
+    (2, dest_set(3, 4)),
     (4, 2, 2),
-    (3, to(2, 4)),
+    (3, dest_set(2, 4)),
     (4, 3, 1),
-    (4, to(1)),
+    (4, dest_set(1)),
     (1, 4, 2),
 ]
 """Four processes: process 1 has four entries, and a delivery brings four more."""
@@ -133,22 +135,22 @@ BY_EIGHT = [
 @pytest.mark.parametrize(("letter", "left"), [("a", 6), ("b", 4)])
 def test_one_extra_message_does_not_meet_the_limit(letter: str, left: int) -> None:
     """SA-3a: K = n + 1 = 5, and six entries are stored, and attached to the next message."""
-    state, _ = followed(SA(repeated=letter), BY_EIGHT)
+    state, _ = run_script(SA(repeated=letter), EIGHT_ENTRIES_SCRIPT)
     assert entries(state.locals[0].state.M) == left
-    after, _ = followed(SA(repeated=letter), [*BY_EIGHT, (1, to(2))])
+    after, _ = run_script(SA(repeated=letter), [*EIGHT_ENTRIES_SCRIPT, (1, dest_set(2))])
     new = {item for item, _ in after.network} - {item for item, _ in state.network}
     (packet,) = [t.packet for t in new if isinstance(t, Transit) and isinstance(t.packet, Packet)]
     assert entries(packet.control) == left
 
 
-RELAYED = [
-    (1, to(2)),
-    (3, to(2)),
-    (3, to(1)),
+RELAYED_SCRIPT = [
+    (1, dest_set(2)),
+    (3, dest_set(2)),
+    (3, dest_set(1)),
     (1, 3, 2),
-    (1, to(4)),
+    (1, dest_set(4)),
     (4, 1, 2),
-    (4, to(2)),
+    (4, dest_set(2)),
     (2, 1, 1),
     (2, 4, 1),
 ]
@@ -159,16 +161,16 @@ RELAYED = [
 @pytest.mark.parametrize("letter", ["b", "d"])
 def test_extra_messages_that_do_not_count_lose_causal_order_with_any_channel(letter: str, channel: str) -> None:
     """SA-6b and d, five unicasts among four processes; with three, channels in order hide it."""
-    _, wrong = followed(SA(K=1, extras_counted=letter), RELAYED, channel=channel, dests="unicast")
+    _, wrong = run_script(SA(K=1, extras_counted=letter), RELAYED_SCRIPT, channel=channel, dests="unicast")
     assert wrong == {"CausalOrder"}
     with pytest.raises(ValueError, match="not enough values"):
-        followed(SA(K=1), RELAYED, channel=channel, dests="unicast")
+        run_script(SA(K=1), RELAYED_SCRIPT, channel=channel, dests="unicast")
 
 
 Relative = tuple[int | None, ...]
 
 
-def shape(states: list[SAState], network: list[Packet | Signal]) -> object:
+def normalize_state(states: list[SAState], network: list[Packet | Signal]) -> object:
     """Return the state with counts relative to the deliveries. States with the same result behave alike."""
 
     def relative(b: int, column: Vector) -> Relative:
@@ -183,17 +185,17 @@ def after_broadcasts(model: Model, n: int) -> tuple[list[Any], list[Any]]:
     """The states and what is in transit when each of n processes has sent a message to all others."""
     states, network = [model.start(i, n) for i in range(1, n + 1)], []
     for i in range(1, n + 1):
-        (step,) = steps_of(model.send(states[i - 1], Message(i, 1, frozenset(range(1, n + 1)) - {i})))
+        (step,) = as_step_list(model.send(states[i - 1], Message(i, 1, frozenset(range(1, n + 1)) - {i})))
         states[i - 1] = step.state
         network += step.packets
     return states, network
 
 
-def receipts(model: Model, states: list[Any], network: list[Any]) -> Iterator[list[Any]]:
+def run_receipts(model: Model, states: list[Any], network: list[Any]) -> Iterator[list[Any]]:
     """Receipts alone, the oldest packet first that can be received: what is in transit, before each of them."""
     while True:
         yield network
-        taken = next(((q, steps[0]) for q in network if (steps := offered(model, states[q.to - 1], q))), None)
+        taken = next(((q, steps[0]) for q in network if (steps := receive_steps(model, states[q.to - 1], q))), None)
         if taken is None:
             return
         q, step = taken
@@ -201,8 +203,8 @@ def receipts(model: Model, states: list[Any], network: list[Any]) -> Iterator[li
         network = [other for other in network if other is not q] + list(step.packets)
 
 
-def offered(model: Model, state: Any, q: Packet | Signal) -> list[Step]:
-    return steps_of(model.receive(state, q) if isinstance(q, Packet) else model.signal(state, q))
+def receive_steps(model: Model, state: Any, q: Packet | Signal) -> list[Step]:
+    return as_step_list(model.receive(state, q) if isinstance(q, Packet) else model.signal(state, q))
 
 
 MERGING = {"carried": "b", "extras_merged": "b"}
@@ -213,8 +215,8 @@ def test_merged_extra_messages_may_go_on_for_ever() -> None:
     model = SA(K=2, **MERGING)
     states, network = after_broadcasts(model, 3)
     seen: dict[object, int] = {}
-    for number, now in enumerate(receipts(model, states, network)):
-        if (here := shape(states, now)) in seen:
+    for number, now in enumerate(run_receipts(model, states, network)):
+        if (here := normalize_state(states, now)) in seen:
             break
         seen[here] = number
     assert (seen[here], number) == (11, 29)
@@ -224,8 +226,8 @@ def test_merged_extra_messages_may_go_on_for_ever() -> None:
 def test_merged_extra_messages_multiply_at_k_n_plus_1() -> None:
     """The same with n = 4 and K = 5: what is in transit grows, as far as it is followed, after four broadcasts."""
     model = SA(**MERGING)
-    numbers = [len(now) for now, _ in zip(receipts(model, *after_broadcasts(model, 4)), range(801), strict=False)]
+    numbers = [len(now) for now, _ in zip(run_receipts(model, *after_broadcasts(model, 4)), range(801), strict=False)]
     assert [numbers[k] for k in (0, 100, 200, 400, 800)] == [12, 26, 36, 53, 84]
     column_only = SA(extras_merged="b")
-    followed_up = list(receipts(column_only, *after_broadcasts(column_only, 4)))
+    followed_up = list(run_receipts(column_only, *after_broadcasts(column_only, 4)))
     assert (len(followed_up) - 1, followed_up[-1]) == (12 + 8, [])

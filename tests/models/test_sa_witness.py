@@ -19,20 +19,20 @@ from precede.models import Packet, Signal
 from precede.models.sa import SA
 from precede.models.sa_matrix import Matrix, Vector
 from precede.models.sa_witness import SAWitness
-from reference_explorer import Found, Transit, explored
+from reference_explorer import StateGraph, Transit, explored
 
 
-def in_transit(found: Found) -> set[Packet | Signal]:
+def in_transit(found: StateGraph) -> set[Packet | Signal]:
     """Everything that is ever in an unordered channel."""
     transits = {item for state in found.states for item, _ in state.network}
     return {transit.packet for transit in transits if isinstance(transit, Transit)}
 
 
-TWO_LOADS: list[dict[str, Any]] = [{"sends": 3}, {"sends": 4, "dests": "unicast"}]
+WORKLOADS: list[dict[str, Any]] = [{"sends": 3}, {"sends": 4, "dests": "unicast"}]
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize(("K", "bounds"), [(2, TWO_LOADS[0]), (1, TWO_LOADS[1])])
+@pytest.mark.parametrize(("K", "bounds"), [(2, WORKLOADS[0]), (1, WORKLOADS[1])])
 def test_every_count_is_of_messages_sent_before_and_no_extra_message_is_left(K: int, bounds: dict[str, Any]) -> None:
     """C-SA-ACC and C-SA-T6, extra messages included."""
     found = explored(SAWitness(K=K), processes=3, **bounds)
@@ -53,13 +53,13 @@ def columns_of(M: Matrix) -> dict[int, Vector]:
 @pytest.mark.parametrize(
     ("K", "bounds", "wrong"),
     [
-        (9, TWO_LOADS[0], {"RedundantInState": 4, "RedundantInPacket": 2}),
-        (9, TWO_LOADS[1], {"RedundantInState": 4, "RedundantInPacket": 5}),
-        (2, TWO_LOADS[0], {"RedundantInState": 4, "RedundantInPacket": 2, "MissingInState": 3, "MissingInPacket": 4}),
-        (2, TWO_LOADS[1], {"RedundantInState": 4, "RedundantInPacket": 5, "MissingInState": 5}),
+        (9, WORKLOADS[0], {"RedundantInState": 4, "RedundantInPacket": 2}),
+        (9, WORKLOADS[1], {"RedundantInState": 4, "RedundantInPacket": 5}),
+        (2, WORKLOADS[0], {"RedundantInState": 4, "RedundantInPacket": 2, "MissingInState": 3, "MissingInPacket": 4}),
+        (2, WORKLOADS[1], {"RedundantInState": 4, "RedundantInPacket": 5, "MissingInState": 5}),
     ],
 )
-def test_more_than_the_required_facts_and_less_where_an_extra_message_stands_for_them(
+def test_sa_keeps_redundant_facts_and_extra_messages_replace_required_ones(
     K: int, bounds: dict[str, Any], wrong: dict[str, int]
 ) -> None:
     """SA-10: known deliveries stay in M; only an extra message removes what is required."""
@@ -68,8 +68,8 @@ def test_more_than_the_required_facts_and_less_where_an_extra_message_stands_for
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("bounds", TWO_LOADS)
-def test_the_record_does_not_change_what_sa_does(bounds: dict[str, Any]) -> None:
+@pytest.mark.parametrize("bounds", WORKLOADS)
+def test_the_ghost_record_does_not_change_the_behaviour_of_sa(bounds: dict[str, Any]) -> None:
     """The same steps of SA: its states and what is in transit, the record left out."""
     plain, recorded = (explored(model, processes=3, **bounds) for model in (SA(K=2), SAWitness(K=2)))
     assert {local.state for state in plain.states for local in state.locals} == {

@@ -8,7 +8,7 @@ import pytest
 from precede.models import Message, Packet, Signal, Step, Steps
 from precede.models.serialised_broadcast import NONE, Attached, SerialisedBroadcast, SerialisedBroadcastState
 from reference_explorer import explored
-from starvation import starving
+from starvation import starving_states
 
 EMPTY = frozenset[Packet]()
 HOLDER = SerialisedBroadcastState(1, 4, (3, 4, 0), (2, 4), EMPTY)
@@ -18,7 +18,7 @@ BEHIND = HOLDER._replace(SR=(3, 0, 0))
 OWN = Message(1, 2, frozenset({2, 3}))
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -34,7 +34,7 @@ def test_only_the_holder_of_the_token_broadcasts() -> None:
 
 
 def test_a_broadcast_carries_the_tracked_pair_and_becomes_it() -> None:
-    step = one(SerialisedBroadcast().send(HOLDER, OWN))
+    step = single_step(SerialisedBroadcast().send(HOLDER, OWN))
     assert [(p.to, p.control) for p in step.packets if isinstance(p, Packet)] == [(2, (5, (2, 4))), (3, (5, (2, 4)))]
     assert step.state == SerialisedBroadcastState(1, 5, (5, 4, 0), (1, 5), EMPTY)
     assert SerialisedBroadcast().control_bytes(copy_of(2, 5, NONE)) == 6
@@ -43,32 +43,32 @@ def test_a_broadcast_carries_the_tracked_pair_and_becomes_it() -> None:
 def test_a_copy_waits_for_the_attached_broadcast() -> None:
     model = SerialisedBroadcast()
     assert model.receive(BEHIND, copy_of(3, 5, (2, 4))) is None
-    assert one(model.receive(HOLDER, copy_of(3, 5, (2, 4)))).state.SR == (3, 4, 5)
+    assert single_step(model.receive(HOLDER, copy_of(3, 5, (2, 4)))).state.SR == (3, 4, 5)
 
 
 @pytest.mark.parametrize(("letter", "tracked"), [("a", (3, 2)), ("b", (2, 4)), ("c", (2, 4))])
 def test_what_the_delivery_of_an_older_broadcast_leaves_tracked(letter: str, tracked: tuple[int, int]) -> None:
     packet = copy_of(3, 2, NONE)
-    assert one(SerialisedBroadcast(identity=letter).receive(HOLDER, packet)).state.last == tracked
+    assert single_step(SerialisedBroadcast(identity=letter).receive(HOLDER, packet)).state.last == tracked
 
 
 def test_an_own_broadcast_counts_at_the_send_or_with_the_attached_one() -> None:
     """Broadcast 5 of process 1 names broadcast 4, which process 1 has not delivered."""
-    at_send = one(SerialisedBroadcast(own_copy="x").send(BEHIND, OWN)).state
+    at_send = single_step(SerialisedBroadcast(own_copy="x").send(BEHIND, OWN)).state
     assert (at_send.SR, at_send.own) == ((5, 0, 0), EMPTY)
-    waiting = one(SerialisedBroadcast().send(BEHIND, OWN)).state
+    waiting = single_step(SerialisedBroadcast().send(BEHIND, OWN)).state
     assert (waiting.SR, len(waiting.own)) == ((3, 0, 0), 1)
-    after = one(SerialisedBroadcast().receive(waiting, copy_of(2, 4, (1, 3)))).state
+    after = single_step(SerialisedBroadcast().receive(waiting, copy_of(2, 4, (1, 3)))).state
     assert (after.SR, after.own) == ((5, 4, 0), EMPTY)
 
 
 def test_an_own_copy_through_the_network_passes_the_same_test() -> None:
     model = SerialisedBroadcast(own_copy="z")
-    step = one(model.send(BEHIND, OWN))
+    step = single_step(model.send(BEHIND, OWN))
     own = Signal(1, 1, Attached(5, (2, 4)))
     assert step.packets[-1] == own
     assert model.signal(step.state, own) is None
-    assert one(model.signal(step.state._replace(SR=(3, 4, 0)), own)).state.SR == (5, 4, 0)
+    assert single_step(model.signal(step.state._replace(SR=(3, 4, 0)), own)).state.SR == (5, 4, 0)
 
 
 @pytest.mark.parametrize(("letter", "token", "kept"), [("b", (4, NONE), (2, 4)), ("c", (4, (2, 4)), NONE)])
@@ -80,7 +80,7 @@ def test_the_token(letter: str, token: object, kept: tuple[int, int]) -> None:
     without = steps[0].state
     assert without == HOLDER._replace(turn=None, last=kept)
     assert list(model.internal(without)) == []
-    assert one(model.signal(without, Signal(2, 1, (6, (3, 6))))).state == without._replace(
+    assert single_step(model.signal(without, Signal(2, 1, (6, (3, 6))))).state == without._replace(
         turn=6, last=(3, 6) if letter == "c" else kept
     )
 
@@ -89,7 +89,7 @@ def test_the_token(letter: str, token: object, kept: tuple[int, int]) -> None:
 def test_three_processes_three_broadcasts() -> None:
     found = explored(SerialisedBroadcast(), sends=3)
     assert (len(found.states), found.transitions, found.violated) == (15_048, 45_942, {"NoNeedlessDelay": 4})
-    assert starving(found) == set()
+    assert starving_states(found) == set()
 
 
 @pytest.mark.sweep("ax-468-violated0")
@@ -110,7 +110,7 @@ def test_three_processes_three_broadcasts() -> None:
 def test_two_processes_three_broadcasts(readings: str, states: int, violated: dict[str, int]) -> None:
     found = explored(SerialisedBroadcast(*readings), processes=2, sends=3)
     assert (len(found.states), found.violated) == (states, violated)
-    assert starving(found) == set()
+    assert starving_states(found) == set()
 
 
 @pytest.mark.parametrize(
@@ -132,7 +132,7 @@ def test_own_copies_that_are_messages(
     model = SerialisedBroadcast(own_copy=letter)
     found = explored(model, processes=processes, sends=sends, self_addressed=self_addressed)
     assert found.violated == violated
-    assert starving(found) == set()
+    assert starving_states(found) == set()
 
 
 def test_a_message_that_is_never_taken_starves_although_the_token_moves() -> None:
@@ -142,4 +142,4 @@ def test_a_message_that_is_never_taken_starves_although_the_token_moves() -> Non
 
     found = explored(Deaf(), processes=2, sends=1)
     assert "Delivery" not in found.violated
-    assert len(starving(found)) == 8
+    assert len(starving_states(found)) == 8

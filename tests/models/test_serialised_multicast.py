@@ -10,7 +10,7 @@ import pytest
 from precede.models import Message, Packet, Signal, Step
 from precede.models.serialised_multicast import NONE, SerialisedMulticast, SerialisedMulticastState
 from reference_explorer import explored
-from starvation import starving
+from starvation import starving_states
 
 EMPTY = frozenset[Packet]()
 LAST = ((3, 1), (3, 2), (1, 1), (1, 1))
@@ -18,7 +18,7 @@ HOLDER = SerialisedMulticastState(1, True, (1, 0, 1, 0), LAST, EMPTY)
 """Process 1 of 4 has the token."""
 
 
-def one(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     assert isinstance(steps, Step)
     return steps
 
@@ -26,7 +26,7 @@ def one(steps: object) -> Step:
 def test_a_multicast_carries_the_vector_and_replaces_the_entries_of_its_destinations() -> None:
     message = Message(1, 2, frozenset({2, 3}))
     assert SerialisedMulticast().send(HOLDER._replace(holds=False), message) is None
-    step = one(SerialisedMulticast().send(HOLDER, message))
+    step = single_step(SerialisedMulticast().send(HOLDER, message))
     assert step.packets == (Packet(1, 2, message, LAST), Packet(1, 3, message, LAST))
     assert step.state == HOLDER._replace(last=((3, 1), (1, 2), (1, 2), (1, 1)))
 
@@ -40,7 +40,7 @@ def test_a_copy_waits_for_the_entry_of_its_destination_alone() -> None:
     packet = Packet(2, 1, Message(2, 1, frozenset({1, 4})), LAST)
     model = SerialisedMulticast()
     assert model.receive(HOLDER._replace(SR=(1, 0, 0, 0)), packet) is None
-    step = one(model.receive(HOLDER, packet))
+    step = single_step(model.receive(HOLDER, packet))
     assert (step.state.SR, step.delivered) == ((1, 1, 1, 0), (packet.message,))
 
 
@@ -51,7 +51,7 @@ def test_where_a_delivery_replaces_entries(letter: str, at_holder: bool, elsewhe
     packet = Packet(2, 1, Message(2, 1, frozenset({1, 4})), (NONE,) * 4)
     new = ((2, 1), (3, 2), (1, 1), (2, 1))
     for holds, replaces in ((True, at_holder), (False, elsewhere)):
-        step = one(SerialisedMulticast(vector=letter).receive(HOLDER._replace(holds=holds), packet))
+        step = single_step(SerialisedMulticast(vector=letter).receive(HOLDER._replace(holds=holds), packet))
         assert step.state.last == (new if replaces else LAST)
 
 
@@ -64,7 +64,7 @@ def test_the_token(letter: str, token: object, kept: object) -> None:
     assert without == HOLDER._replace(holds=False, last=kept)
     assert list(model.internal(without)) == []
     other = ((4, 4),) * 4
-    taken = one(model.signal(without, Signal(2, 1, other))).state
+    taken = single_step(model.signal(without, Signal(2, 1, other))).state
     assert taken == HOLDER._replace(last=kept if letter == "a" else other)
 
 
@@ -80,7 +80,7 @@ def test_the_token(letter: str, token: object, kept: object) -> None:
 def test_three_processes_two_multicasts(letter: str, states: int, transitions: int, violated: dict[str, int]) -> None:
     found = explored(SerialisedMulticast(vector=letter), sends=2)
     assert (len(found.states), found.transitions, found.violated) == (states, transitions, violated)
-    assert starving(found) == set()
+    assert starving_states(found) == set()
 
 
 LINE = {"dests": "groups", "groups": (frozenset({1, 2}), frozenset({2, 3}))}
@@ -120,7 +120,7 @@ def test_the_sender_among_the_destinations(
     model = SerialisedMulticast(own_copy=letter)
     found = explored(model, processes=2, sends=3, self_addressed=self_addressed)
     assert (len(found.states), found.violated) == (states, violated)
-    assert starving(found) == set()
+    assert starving_states(found) == set()
 
 
 @pytest.mark.sweep("y-3124")
@@ -129,7 +129,7 @@ def test_own_copies_through_the_network(letter: str, states: int) -> None:
     model = SerialisedMulticast(own_copy=letter)
     found = explored(model, processes=2, sends=3, dests="broadcast", self_addressed="network")
     assert (len(found.states), found.violated) == (states, {"NoNeedlessDelay": 4})
-    assert starving(found) == set()
+    assert starving_states(found) == set()
 
 
 def test_an_own_copy_waits_at_its_sender_for_the_attached_message() -> None:
@@ -137,9 +137,9 @@ def test_an_own_copy_waits_at_its_sender_for_the_attached_message() -> None:
     own = Packet(1, 1, Message(1, 2, frozenset({1, 2})), LAST)
     behind = HOLDER._replace(SR=(1, 0, 0, 0))
     assert SerialisedMulticast(own_copy="z").receive(behind, own) is None
-    assert one(SerialisedMulticast(own_copy="x").receive(behind, own)).delivered == (own.message,)
-    waiting = one(SerialisedMulticast().receive(behind, own))
+    assert single_step(SerialisedMulticast(own_copy="x").receive(behind, own)).delivered == (own.message,)
+    waiting = single_step(SerialisedMulticast().receive(behind, own))
     assert (waiting.delivered, waiting.state.own) == ((), {own})
     attached = Message(3, 1, frozenset({1}))
-    after = one(SerialisedMulticast().receive(waiting.state, Packet(3, 1, attached, (NONE,) * 4)))
+    after = single_step(SerialisedMulticast().receive(waiting.state, Packet(3, 1, attached, (NONE,) * 4)))
     assert (after.delivered, after.state.own) == ((attached, own.message), EMPTY)

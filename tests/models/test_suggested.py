@@ -7,7 +7,7 @@ import pytest
 
 from precede.checker.pipeline.study.kernels import simulate
 from precede.checker.pipeline.study.simulation import Simulation
-from precede.checker.pipeline.study.workload import Workload, draw
+from precede.checker.pipeline.study.workload import Workload, generate_schedule
 from precede.models import Message, Packet
 from precede.models.gk_ks import GKKS
 from precede.models.ks import KS
@@ -19,9 +19,11 @@ SEEDS = [1, *(pytest.param(seed, marks=pytest.mark.sweep) for seed in range(2, 2
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_two_logs_deliver_at_the_same_moments_as_two_matrices(seed):
-    schedule = draw(Workload(5, seed=seed, warmup=0, measured=40, delay=0.2, channel="fifo", dependence=0.3))
-    outcome, violations = Simulation(GKKS(), schedule, "semantic", "fifo").run_counting()
+def test_gk_on_ks_logs_delivers_at_the_same_times_as_gk(seed):
+    schedule = generate_schedule(
+        Workload(5, seed=seed, warmup=0, measured=40, delay=0.2, channel="fifo", dependence=0.3)
+    )
+    outcome, violations = Simulation(GKKS(), schedule, "semantic", "fifo").run_with_violations()
     assert violations == (0, 0, 0)
     assert (
         list(outcome.delivered) == list(simulate("gk", schedule).delivered) != list(simulate("ks", schedule).delivered)
@@ -38,12 +40,12 @@ def test_an_encoding_keeps_every_entry_also_an_empty_one(model, size):
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_phases_keep_order_and_threshold_with_fewer_extra_messages(seed):
-    schedule = draw(Workload(6, "unicast", seed, warmup=0, measured=40, delay=0.2))
-    outcome, violations = Simulation(SAPhases(), schedule, "causal").run_counting()
+    schedule = generate_schedule(Workload(6, "unicast", seed, warmup=0, measured=40, delay=0.2))
+    outcome, violations = Simulation(SAPhases(), schedule, "causal").run_with_violations()
     assert violations == (0, 0, 0) and outcome.units.max() == 7
     assert 0 < len(outcome.signals) < len(simulate("sa", schedule, thresholds=(7,)).signals)
 
 
 def test_a_process_with_the_threshold_n_squared_sends_no_extra_messages():
-    outcome = Simulation(SAMixed(first=2), draw(Workload(4, "unicast", warmup=0, measured=20))).run()
+    outcome = Simulation(SAMixed(first=2), generate_schedule(Workload(4, "unicast", warmup=0, measured=20))).run()
     assert set(outcome.signals[:, 0] + 1) == {3, 4}

@@ -19,7 +19,7 @@ from reference_explorer import explored
 TO_BOTH = Message(1, 1, frozenset({2, 3}))
 
 
-def only(steps: object) -> Step:
+def single_step(steps: object) -> Step:
     (step,) = steps  # type: ignore[misc, attr-defined]
     assert isinstance(step, Step)
     return step
@@ -27,7 +27,7 @@ def only(steps: object) -> Step:
 
 def test_each_copy_is_a_message_of_its_own_to_the_inner_model() -> None:
     model = Unicasts(RST())
-    step = only(model.send(model.start(1, 3), TO_BOTH))
+    step = single_step(model.send(model.start(1, 3), TO_BOTH))
     assert [packet.message for packet in step.packets] == [TO_BOTH, TO_BOTH]
     assert [packet.control.unicast for packet in step.packets] == [(1, 1, {2}), (1, 2, {3})]
     assert [packet.control.control[0] for packet in step.packets] == [(0, 0, 0), (0, 1, 0)]
@@ -37,9 +37,9 @@ def test_each_copy_is_a_message_of_its_own_to_the_inner_model() -> None:
 
 def test_the_receiver_of_one_copy_does_not_know_of_the_next() -> None:
     model = Unicasts(Jang())
-    to_2, to_3 = only(model.send(model.start(1, 3), TO_BOTH)).packets
+    to_2, to_3 = single_step(model.send(model.start(1, 3), TO_BOTH)).packets
     assert isinstance(to_2, Packet) and isinstance(to_3, Packet)
-    at_2 = only(model.receive(model.start(2, 3), to_2))
+    at_2 = single_step(model.receive(model.start(2, 3), to_2))
     assert at_2.delivered == (TO_BOTH,)
     assert Jang().state_facts(at_2.state.process) == frozenset()  # type: ignore[attr-defined]
     assert Jang().packet_facts(model.unicast(to_3)) == {((1, 1), 2)}
@@ -54,8 +54,8 @@ def test_x_7c_sends_the_copies_in_the_order_of_their_messages() -> None:
         state = step.state  # type: ignore[assignment]
     names = []
     while steps := list(model.internal(state)):
-        names.append(only(steps).name)
-        state = only(steps).state  # type: ignore[assignment]
+        names.append(single_step(steps).name)
+        state = single_step(steps).state  # type: ignore[assignment]
     assert names == ["send 1.1 to 2", "send 1.1 to 3", "send 1.2 to 2"]
     assert state.sent == 3
 

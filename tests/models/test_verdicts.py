@@ -14,14 +14,14 @@ from precede.checker.engine import explore
 from precede.checker.loading import load_model
 from precede.checker.result import LabelCount
 from reference_explorer import ReferenceExplorer
-from slow_cases import quick
+from slow_cases import sweep_except
 
-THREE = Bounds(processes=3, sends=3)
+DEFAULT_BOUNDS = Bounds(processes=3, sends=3)
 Shortest = dict[str, int]
 """Property -> the number of steps of a shortest run that violates it."""
 
 
-class Explored(NamedTuple):
+class Summary(NamedTuple):
     states: int
     transitions: int
     depth: int
@@ -30,11 +30,11 @@ class Explored(NamedTuple):
 
 
 @cache
-def explored(model: str, readings: str = "", bounds: Bounds = THREE) -> Explored:
+def explore_summary(model: str, readings: str = "", bounds: Bounds = DEFAULT_BOUNDS) -> Summary:
     calls = ModelCalls(load_model(model, readings.split()), bounds)
     found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
     labels = {count.label: count for count in explore(calls, calls.bounds, ()).labels or ()}
-    return Explored(len(found.states), found.transitions, found.depth, found.violated, labels)
+    return Summary(len(found.states), found.transitions, found.depth, found.violated, labels)
 
 
 MORE_THAN_REQUIRED = {"Minimality": 4, "RedundantInState": 4, "RedundantInPacket": 5}
@@ -69,10 +69,10 @@ READINGS = [
 
 
 @pytest.mark.parametrize(
-    ("model", "readings", "states", "violated"), quick(READINGS, lambda row: row[:2] == ("rst", ""))
+    ("model", "readings", "states", "violated"), sweep_except(READINGS, lambda row: row[:2] == ("rst", ""))
 )
 def test_three_processes_three_multicasts(model: str, readings: str, states: int, violated: Shortest) -> None:
-    found = explored(model, readings)
+    found = explore_summary(model, readings)
     assert (found.states, found.violated) == (states, violated)
 
 
@@ -91,7 +91,11 @@ def test_three_processes_three_multicasts(model: str, readings: str, states: int
 )
 def test_all_three_deliver_exactly_when_causal_order_allows(bounds: Bounds) -> None:
     own = "RST-3b" if bounds.self_addressed != "forbidden" else ""
-    results = [explored("rst", own, bounds), explored("ks", "", bounds), explored("jang", "", bounds)]
+    results = [
+        explore_summary("rst", own, bounds),
+        explore_summary("ks", "", bounds),
+        explore_summary("jang", "", bounds),
+    ]
     assert [found.violated for found in results] == [{}, {}, {}]
     assert len({(found.states, found.transitions, found.depth) for found in results}) == 1
 
@@ -109,7 +113,7 @@ def test_all_three_deliver_exactly_when_causal_order_allows(bounds: Bounds) -> N
     [("RST-3b", False), ("RST-3d", False), ("RST-3c", True), ("RST-3b RST-2c", True), ("RST-3d RST-2c", False)],
 )
 def test_rst_is_stuck_when_it_counts_its_own_copy_twice(self_addressed: str, readings: str, twice: bool) -> None:
-    found = explored("rst", readings, Bounds(processes=2, sends=3, self_addressed=self_addressed))
+    found = explore_summary("rst", readings, Bounds(processes=2, sends=3, self_addressed=self_addressed))
     steps = 2 if self_addressed == "at-send" else 3
     assert found.violated == ({"Delivery": steps, "NoNeedlessDelay": steps} if twice else {})
 
@@ -117,14 +121,14 @@ def test_rst_is_stuck_when_it_counts_its_own_copy_twice(self_addressed: str, rea
 @pytest.mark.sweep
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 def test_every_step_of_the_paper_runs_and_every_wait_is_entered(model: str) -> None:
-    labels = explored(model).labels
+    labels = explore_summary(model).labels
     assert [label for label, count in labels.items() if not count.fired] == []
     assert [bool(count.waited) for label, count in labels.items() if label in ("d1", "RCV(1)", "R1")] == [True]
 
 
 @pytest.mark.sweep
 def test_every_pruning_step_prunes_except_r8() -> None:
-    ks, jang = explored("ks").labels, explored("jang").labels
+    ks, jang = explore_summary("ks").labels, explore_summary("jang").labels
     pruning = "SND(2) purge,SND(3),SND(5),RCV(3) delete,RCV(4) loop 1 O_M,RCV(4) loop 1 LOG,RCV(4) loop 2,RCV(5)"
     assert [label for label in pruning.split(",") if not ks[label].changed] == []
     pruning = "S2 strike,S3,R5 CI,R5 CI_m,R6 CI,R6 CI_m,R8,R9"

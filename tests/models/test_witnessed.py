@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.analyses.comparison import compare
+from precede.checker.analyses.comparison import compare_models
 from precede.checker.bounds import Bounds
 from precede.checker.errors import UsageError
 from precede.checker.loading import load_model
@@ -38,9 +38,9 @@ def test_facts_that_a_receiver_does_not_record_are_missing(recorded: str, broken
 def test_rst_asserts_all_that_ks_asserts_and_more() -> None:
     bounds = Bounds(3, 3)
     for name in ("rst", "ses"):
-        found = compare(load_model(f"{name}@facts"), load_model("ks"), bounds)
+        found = compare_models(load_model(f"{name}@facts"), load_model("ks"), bounds)
         for what in ("facts", "state facts"):
-            compared = found.compared[what]
+            compared = found.measures[what]
             assert compared and compared.more["a"].cases and compared.more["b"].cases == 0
 
 

@@ -12,7 +12,7 @@ from precede.checker.errors import UsageError
 from precede.checker.loading import load_model
 from precede.models.wrapped import WRAPPERS
 
-SHORTEST = {
+COUNTEREXAMPLE_LENGTHS = {
     "any": {},
     "per-sender": {},
     "blocking": {"Delivery": 4},
@@ -23,12 +23,12 @@ SHORTEST = {
 
 
 @pytest.mark.sweep("any", "per-sender", "blocking", "silent", "interleaved")
-@pytest.mark.parametrize("how", SHORTEST)
-def test_what_a_wrapper_breaks(how: str) -> None:
+@pytest.mark.parametrize("how", COUNTEREXAMPLE_LENGTHS)
+def test_each_wrapper_violates_the_expected_properties(how: str) -> None:
     loaded = load_model(f"rst@{how}")
     bounds = Bounds(3, 3, None, loaded.model.load, loaded.model.channel)
     result = explore(ModelCalls(loaded, bounds), bounds, ("CausalOrder", "Delivery"))
-    assert {p.name: p.trace_length for p in result.properties if p.trace_length} == SHORTEST[how]
+    assert {p.name: p.trace_length for p in result.properties if p.trace_length} == COUNTEREXAMPLE_LENGTHS[how]
 
 
 def test_a_wrapped_model_keeps_load_claims_channel_and_readings() -> None:
@@ -40,12 +40,12 @@ def test_a_wrapped_model_keeps_load_claims_channel_and_readings() -> None:
 
 
 @pytest.mark.parametrize("how", WRAPPERS)
-def test_what_cannot_be_wrapped_is_refused(how: str) -> None:
+def test_only_direct_models_can_be_wrapped(how: str) -> None:
     for name in ("gk", "sa"):
         with pytest.raises(UsageError, match="only a direct model"):
             load_model(f"{name}@{how}")
 
 
-def test_an_unknown_wrapper_is_named_with_those_that_there_are() -> None:
+def test_an_unknown_wrapper_is_refused_with_the_valid_names() -> None:
     with pytest.raises(UsageError, match="after ks@ may follow any, oldest"):
         load_model("ks@newest")

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from browser import console
-from precede.checker.page import document_of, page
+from browser import console_messages
+from precede.checker.page import build_document, render_page
 from precede.checker.trace import read_trace
 
 
@@ -21,11 +21,11 @@ def opened(browser, tmp_path):
 
     def open_(*runs, fragment=""):
         file = tmp_path / "page.html"
-        documents = [run if isinstance(run, dict) else document_of(run, ahead=50) for run in runs]
-        file.write_text(page(documents), encoding="utf-8")
+        documents = [run if isinstance(run, dict) else build_document(run, ahead=50) for run in runs]
+        file.write_text(render_page(documents), encoding="utf-8")
         browser.get("about:blank")
         browser.get(f"{file.as_uri()}{fragment}")
         return browser
 
     yield open_
-    assert console(browser) == []
+    assert console_messages(browser) == []

@@ -2,8 +2,8 @@
 
 import json
 
-from audit_logs import TRIANGLE, written
-from browser import console, find, text
+from audit_logs import TRIANGLE, write_log
+from browser import console_messages, find, text
 from precede.checker.cli import run
 
 
@@ -11,7 +11,7 @@ def test_each_violation_has_its_run_and_markup_stays_text(browser, tmp_path):
     from selenium.webdriver.support.wait import WebDriverWait
 
     second = TRIANGLE.replace('"m1', '"order').replace('"m2', '"charge').replace('"m3', '"invoice')
-    log = written(tmp_path, (TRIANGLE + second).replace('"c"', json.dumps("</script><img src=x>")))
+    log = write_log(tmp_path, (TRIANGLE + second).replace('"c"', json.dumps("</script><img src=x>")))
     assert run(["audit", str(log), "--html", str(tmp_path / "page.html")]) == 12
     browser.get((tmp_path / "page.html").as_uri())
     assert text(browser, ".audit h1").startswith("violated: m3 was delivered at </script><img src=x> before m1")
@@ -19,4 +19,4 @@ def test_each_violation_has_its_run_and_markup_stays_text(browser, tmp_path):
     link.click()
     WebDriverWait(browser, 60).until(lambda _: browser.title.startswith("invoice was delivered"))
     assert "invoice" in text(browser, ".narration") and "process 1" not in text(browser, "body").lower()
-    assert not find(browser, "img") and console(browser) == []
+    assert not find(browser, "img") and console_messages(browser) == []

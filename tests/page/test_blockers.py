@@ -4,7 +4,7 @@ from functools import cache
 
 import pytest
 
-from precede.checker.page.blockers import Blocker, blockers
+from precede.checker.page.blockers import Blocker, find_blockers
 from precede.models import Message, Model, Packet, Step, gk_vectors
 from precede.models.gk import GK
 
@@ -35,7 +35,7 @@ def test_a_memoised_function_returns_plain_numbers_afterwards(successor):
             return Step(state) if packet.control == (successor(state[0]),) else None
 
     packet = Packet(1, 2, Message(1, 2, frozenset({2})), (2,))
-    assert blockers(Counting(), (0,), packet) == [Blocker((0,), (0,))]
+    assert find_blockers(Counting(), (0,), packet) == [Blocker((0,), (0,))]
     assert type(successor(0)) is int
 
 
@@ -44,5 +44,5 @@ def test_the_cache_of_a_built_in_model_holds_plain_numbers_afterwards():
     gk_vectors.cellwise.cache_clear()
     first = model.send(model.start(1, 2), Message(1, 1, frozenset({2})))[-1]
     second = model.send(first.state, Message(1, 2, frozenset({2})))[-1]
-    assert blockers(model, model.start(2, 2), second.packets[0])
+    assert find_blockers(model, model.start(2, 2), second.packets[0])
     assert gk_vectors.cellwise.cache_info().currsize == 0

@@ -12,21 +12,21 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.cli import run
-from precede.checker.page import document_of, page
-from precede.checker.page.building import bundle, embedded
+from precede.checker.page import build_document, render_page
+from precede.checker.page.building import bundle_script, embed_json
 from precede.checker.trace import write_trace
 from schedules import hostile_trace, random_trace
 
 EVIL = "</script><script>alert(1)</script><img src=x onerror=alert(2)><!--\"'&\u2028"
 
 
-def test_data_never_ends_its_element():
-    assert embedded([EVIL]).isascii() and not set("<>&") & set(embedded([EVIL]))
-    assert json.loads(embedded([EVIL])) == [EVIL]
+def test_embedded_data_cannot_close_its_script_element():
+    assert embed_json([EVIL]).isascii() and not set("<>&") & set(embed_json([EVIL]))
+    assert json.loads(embed_json([EVIL])) == [EVIL]
 
 
 def test_every_module_comes_after_those_that_it_needs():
-    script = bundle()
+    script = bundle_script()
     defined = [found[1] for found in re.finditer(r"^const (module_\w+) = \(\(\) => \{", script, re.MULTILINE)]
     used = [(found[0], found[1]) for found in re.findall(r"const \{[^}]*\} = (module_(\w+));", script)]
     assert defined[-1] == "module_main" and len(defined) == len(set(defined)) >= 10
@@ -35,7 +35,7 @@ def test_every_module_comes_after_those_that_it_needs():
 
 
 def test_the_policy_allows_just_this_script_and_this_style_and_no_request(tmp_path):
-    text = page([document_of(hostile_trace(tmp_path, EVIL, EVIL))], EVIL)
+    text = render_page([build_document(hostile_trace(tmp_path, EVIL, EVIL))], EVIL)
     policy = re.search(r'Content-Security-Policy" content="([^"]*)"', text)[1]
     for tag in ("script", "style"):
         (content,) = re.findall(rf"<{tag}>(.*?)</{tag}>", text, re.DOTALL)
@@ -50,7 +50,7 @@ def test_the_policy_allows_just_this_script_and_this_style_and_no_request(tmp_pa
 def test_a_page_of_200_events_is_smaller_than_a_megabyte(ahead):
     trace = random_trace("ks", Bounds(5, 70), 200)
     assert len(trace.steps) == 200
-    assert len(page([document_of(trace, ahead=ahead)]).encode()) < 10**6
+    assert len(render_page([build_document(trace, ahead=ahead)]).encode()) < 10**6
 
 
 def test_the_command_writes_one_page_of_several_traces(tmp_path, capsys):
@@ -74,7 +74,7 @@ def test_the_command_writes_one_page_of_several_traces(tmp_path, capsys):
         (["none.json", "--reading", "RST-1a", "-o", "x.html"], 2, "--beside"),
     ],
 )
-def test_what_cannot_become_a_page_is_one_line(arguments, code, said, capsys, tmp_path, monkeypatch):
+def test_invalid_arguments_give_a_one_line_error(arguments, code, said, capsys, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert run(["trace", "html", *arguments]) == code
     error = capsys.readouterr().err

@@ -2,7 +2,18 @@
 
 import pytest
 
-from browser import choose, click, console, find, overflows, phone, requests, step_of, text, texts
+from browser import (
+    click,
+    click_button,
+    console_messages,
+    current_step,
+    find,
+    overflows,
+    phone_screen,
+    requested_urls,
+    text,
+    texts,
+)
 from precede.checker.cli import run
 from precede.checker.course.lessons import read_course
 
@@ -15,21 +26,21 @@ def course(tmp_path_factory):
 
 
 @pytest.mark.sweep
-def test_a_student_with_a_phone_answers_each_question_before_the_run_goes_on(browser, course):
-    with phone(browser):
-        requests(browser)
+def test_on_a_phone_each_lesson_pauses_until_its_question_is_answered(browser, course):
+    with phone_screen(browser):
+        requested_urls(browser)
         browser.get(f"{course}/index.html")
         for number, lesson in enumerate(read_course()[0], 1):
             browser.get(find(browser, "a.primary")[0].get_attribute("href"))
             click(browser, "[aria-label^='last state']")
-            assert step_of(browser) == lesson.ask_after and text(browser, ".question") == lesson.question
+            assert current_step(browser) == lesson.ask_after and text(browser, ".question") == lesson.problem
             click(browser, ".lesson-card .options button")
             assert text(browser, ".reply .chip") == ("Right" if lesson.right == 0 else "Not quite")
             click(browser, "[aria-label^='last state']")
             assert text(browser, ".moral") == lesson.moral and not overflows(browser, "html")
             assert bool(find(browser, ".verdict")) == (number in (1, 3, 5))
-    assert number == 8 and console(browser) == []
-    assert all(address.startswith((course, "data:")) for address in requests(browser))
+    assert number == 8 and console_messages(browser) == []
+    assert all(address.startswith((course, "data:")) for address in requested_urls(browser))
 
 
 @pytest.mark.sweep
@@ -46,22 +57,22 @@ def test_the_runs_do_what_the_lessons_say(browser, course):
         assert said in text(browser, selector)
 
 
-def test_a_step_that_is_switched_off_shows_the_shortest_run_that_goes_wrong(browser, course):
+def test_switching_off_a_step_shows_a_shortest_counterexample(browser, course):
     browser.get(f"{course}/lesson-6.html#step=end")
-    assert step_of(browser) == 3  # the question comes first
-    choose(browser, "The plan.")
+    assert current_step(browser) == 3  # the question comes first
+    click_button(browser, "The plan.")
     assert text(browser, ".reply .chip") == "Right"
     found = []
     for words in texts(browser, "[role=switch]"):
-        choose(browser, words)
+        click_button(browser, words)
         assert texts(browser, "[aria-checked=false]") == [words]
-        found.append((text(browser, ".verdict .chip").split()[0], step_of(browser)))
+        found.append((text(browser, ".verdict .chip").split()[0], current_step(browser)))
     assert found == [("CausalOrder", 3), ("CausalOrder", 3), ("Delivery", 3), ("CausalOrder", 4), ("CausalOrder", 4)]
-    choose(browser, "Switch it on")
-    assert not find(browser, ".verdict") and console(browser) == []
+    click_button(browser, "Switch it on")
+    assert not find(browser, ".verdict") and console_messages(browser) == []
 
 
-def test_a_folder_that_cannot_be_made_is_one_line(tmp_path, capsys):
+def test_an_unwritable_folder_gives_a_one_line_error(tmp_path, capsys):
     (tmp_path / "file").touch()
     assert run(["teach", "-o", str(tmp_path / "file")]) == 153
     assert capsys.readouterr().err.count("\n") == 1

@@ -13,11 +13,11 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.checker.cli import run
 from precede.checker.loading import load_model
-from precede.checker.page import document_of as with_branches
-from precede.checker.page.statements import pseudo_code
+from precede.checker.page import build_document as with_branches
+from precede.checker.page.statements import find_pseudo_code
 from precede.checker.result import ReceiveEvent
-from precede.checker.trace import read_trace, record
-from schedules import TRIANGLE, calls_of, hostile_trace, own_model, scripted, triangle_trace
+from precede.checker.trace import read_trace, record_trace
+from schedules import TRIANGLE, calls_of, hostile_trace, start_scenario, triangle_trace, write_user_model
 
 REFUTATIONS = Path(__file__).parents[2] / "proofs" / "refutations"
 RST_1B = read_trace(REFUTATIONS / "C-B-1-RST-1b.json")
@@ -29,18 +29,18 @@ def rst_1b():
     return document_of(RST_1B)
 
 
-def truth(document, step, property):
+def property_value(document, step, property):
     state = document["steps"][step - 1] if step else document["atStart"]
     return state["truths"][[p["name"] for p in document["properties"]].index(property)]
 
 
 @pytest.mark.parametrize("file", sorted(REFUTATIONS.glob("*.json")), ids=lambda file: file.stem)
-def test_every_committed_trace_is_taken_again_and_wrong_at_its_end_only(file):
+def test_every_committed_trace_holds_initially_and_is_violated_at_its_end(file):
     trace = read_trace(file)
     document = document_of(trace)
     assert document["notExecuted"] is None and document["violation"]["explanation"]
-    assert truth(document, len(trace.steps), trace.violation.property) is False
-    assert truth(document, 0, trace.violation.property) is True
+    assert property_value(document, len(trace.steps), trace.violation.property) is False
+    assert property_value(document, 0, trace.violation.property) is True
 
 
 def test_the_statements_that_ran_are_those_of_the_paper(rst_1b):
@@ -54,29 +54,29 @@ def test_the_statements_that_ran_are_those_of_the_paper(rst_1b):
 @pytest.mark.parametrize("model", ["ks", "jang", "gk", "sa", "rst", "bss", "ses", "prs", "psync", "ks-hardware"])
 def test_every_labelled_statement_has_its_pseudo_code(model):
     labels = {statement.label.split()[0] for statement in load_model(model).labels.statements}
-    assert labels and labels <= set(pseudo_code(model)[1])
+    assert labels and labels <= set(find_pseudo_code(model)[1])
 
 
-def test_causal_order_is_false_from_the_delivery_on_that_breaks_it(rst_1b):
-    assert [truth(rst_1b, step, "CausalOrder") for step in range(5)] == [True, True, True, True, False]
+def test_causal_order_becomes_false_at_the_violating_delivery(rst_1b):
+    assert [property_value(rst_1b, step, "CausalOrder") for step in range(5)] == [True, True, True, True, False]
     assert rst_1b["violation"]["ring"] == [4, 2]
 
 
 def test_the_script_of_a_scenario_is_followed():
-    scenario, bounds, run = scripted("triangle", "ks")
-    trace = record(run.calls, bounds, TRIANGLE, scenario=scenario)
+    scenario, bounds, run = start_scenario("triangle", "ks")
+    trace = record_trace(run.calls, bounds, TRIANGLE, scenario=scenario)
     assert document_of(trace)["notExecuted"] is None
 
 
 def test_a_model_of_the_users_own_is_run_only_when_the_user_names_it(tmp_path):
     trace = triangle_trace(tmp_path)
     assert "none of precede's own" in document_of(trace)["notExecuted"]
-    assert document_of(trace, model=own_model(tmp_path))["notExecuted"] is None
+    assert document_of(trace, model=write_user_model(tmp_path))["notExecuted"] is None
 
 
-def test_a_run_that_the_model_of_today_does_not_take_is_shown_as_it_is_recorded():
+def test_a_trace_that_no_longer_replays_is_shown_as_recorded():
     bounds = Bounds(3, 3)
-    trace = record(calls_of("null", bounds), bounds, (*TRIANGLE, ReceiveEvent(3, (2, 1))))
+    trace = record_trace(calls_of("null", bounds), bounds, (*TRIANGLE, ReceiveEvent(3, (2, 1))))
     document = document_of(replace(trace, model="rst"))
     assert "starts otherwise" in document["notExecuted"] and len(document["steps"]) == 5
 
@@ -87,7 +87,7 @@ def test_a_hostile_trace_is_no_more_than_text(tmp_path):
     assert document["title"] == evil and document["notExecuted"]
 
 
-def test_a_violation_that_only_says_what_is_violated_is_pinpointed():
+def test_a_violation_without_details_is_located():
     said = "TLC found that invariant CausalOrder does not hold here"
     bare = replace(RST_1B.violation, explanation=said, process=None, message=None, before=None)
     violation = document_of(replace(RST_1B, violation=bare))["violation"]
@@ -96,7 +96,7 @@ def test_a_violation_that_only_says_what_is_violated_is_pinpointed():
     assert violation["ring"] == [4, 2]
 
 
-def test_the_story_of_a_wrong_fact_says_why_it_is_wrong():
+def test_the_explanation_says_why_a_fact_is_redundant():
     story = document_of(read_trace(REFUTATIONS / "KS-2a.json"))["violation"]["reasons"]
     assert story[-1] == (
         "That 1.1 must still reach 2 is redundant in the state of process 1: "
@@ -105,7 +105,7 @@ def test_the_story_of_a_wrong_fact_says_why_it_is_wrong():
 
 
 @pytest.mark.sweep
-def test_a_picture_of_the_audit_is_a_trace_that_is_judged_by_its_own_history(tmp_path, capsys):
+def test_a_trace_from_an_audit_is_checked_without_a_model(tmp_path, capsys):
     lines = [
         {"process": "a", "kind": "send", "message": "m1", "destinations": ["c"]},
         {"process": "a", "kind": "send", "message": "m2", "destinations": ["b"]},
@@ -119,5 +119,5 @@ def test_a_picture_of_the_audit_is_a_trace_that_is_judged_by_its_own_history(tmp
     trace = read_trace(sorted((tmp_path / "out" / "diagrams").glob("*.json"))[0])
     document = document_of(trace)
     assert document["notExecuted"] and document["names"]["processes"] == ("a", "b", "c")
-    assert [truth(document, step, "CausalOrder") for step in range(7)] == [True] * 5 + [False] * 2
+    assert [property_value(document, step, "CausalOrder") for step in range(7)] == [True] * 5 + [False] * 2
     assert document["violation"]["ring"] == [5, 3]

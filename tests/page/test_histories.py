@@ -9,17 +9,17 @@ from pathlib import Path
 import pytest
 
 from precede.checker.bounds import Bounds
-from precede.checker.page.executing import Execution, execute
-from precede.checker.page.histories import Histories
+from precede.checker.page.executing import Replay, replay_trace
+from precede.checker.page.histories import FactExplainer
 from precede.checker.result import ReceiveEvent
 from precede.checker.run import Run
-from precede.checker.trace import read_trace, record
+from precede.checker.trace import read_trace, record_trace
 from schedules import TRIANGLE, calls_of, random_trace
 
 REFUTATIONS = Path(__file__).parents[2] / "proofs" / "refutations"
 
 
-def statuses(told: Execution) -> Counter[str]:
+def count_statuses(told: Replay) -> Counter[str]:
     items = [*told.state_items.values(), *told.packet_items.values()]
     return Counter(item.status for own in items for item in own)
 
@@ -33,29 +33,29 @@ def test_the_facts_required_are_those_of_the_past_after_every_step(model, seed):
     for event in trace.schedule:
         run.apply(event)
         pasts += run.pasts.values()
-    histories = Histories(trace, {sent for past in run.pasts.values() for sent in past.sent})
+    histories = FactExplainer(trace, {sent for past in run.pasts.values() for sent in past.sent})
     assert all(histories.required(past) == past.required() for past in pasts)
 
 
 @pytest.mark.parametrize("model", ["ks", "jang"])
 def test_a_minimal_algorithm_has_required_items_only(model):
-    found = statuses(execute(random_trace(model, Bounds(4, 12), 40, 2)))
+    found = count_statuses(replay_trace(random_trace(model, Bounds(4, 12), 40, 2)))
     assert found["required"] > 100 and set(found) == {"required"}
 
 
 def test_the_wrong_guard_of_ks_leaves_an_item_that_is_redundant():
-    told = execute(read_trace(REFUTATIONS / "KS-2a.json"))
-    assert statuses(told)["redundant"] == 1 and "missing" not in statuses(told)
+    told = replay_trace(read_trace(REFUTATIONS / "KS-2a.json"))
+    assert count_statuses(told)["redundant"] == 1 and "missing" not in count_statuses(told)
 
 
-def test_a_model_that_does_not_say_what_it_asserts_has_needed_items_only():
-    assert set(statuses(execute(random_trace("rst", Bounds(3, 6), 15, 1)))) == {"needed"}
+def test_a_model_without_facts_has_only_items_marked_needed():
+    assert set(count_statuses(replay_trace(random_trace("rst", Bounds(3, 6), 15, 1)))) == {"needed"}
 
 
-def test_every_item_says_what_ends_the_need_for_it():
+def test_an_item_explains_until_when_it_is_needed():
     bounds = Bounds(3, 3)
     schedule = (*TRIANGLE, ReceiveEvent(3, (1, 1)), ReceiveEvent(3, (2, 1)))
-    told = execute(record(calls_of("ks", bounds), bounds, schedule))
+    told = replay_trace(record_trace(calls_of("ks", bounds), bounds, schedule))
     (to_2,) = told.packet_items[2]
     assert (to_2.message, to_2.at, to_2.status) == ((1, 1), 3, "required")
     assert to_2.why == (

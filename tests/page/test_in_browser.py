@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from browser import click, find, fragment, press, requests, step_of, text
+from browser import click, current_step, find, fragment, press, requested_urls, text
 from precede.checker.bounds import Bounds
 from precede.checker.run import Run
 from precede.checker.trace import read_trace
@@ -18,11 +18,11 @@ REFUTATIONS = Path(__file__).parents[2] / "proofs" / "refutations"
 EVIL = '</script><script>window.hit=1</script><img src=x onerror="window.hit=2"><b>bold</b>'
 
 
-def test_nothing_is_asked_of_anyone(opened, rst_1b):
+def test_the_page_makes_no_network_request(opened, rst_1b):
     browser = opened(rst_1b)
-    requests(browser)
+    requested_urls(browser)
     opened(rst_1b)
-    assert {address.partition(":")[0] for address in requests(browser)} <= {"file", "about", "data"}
+    assert {address.partition(":")[0] for address in requested_urls(browser)} <= {"file", "about", "data"}
 
 
 def test_buttons_keys_and_slider_step(opened, rst_1b):
@@ -31,16 +31,16 @@ def test_buttons_keys_and_slider_step(opened, rst_1b):
     browser = opened(rst_1b, fragment="#step=0")
     assert "Nothing has happened yet" in text(browser, ".narration")
     click(browser, "[aria-label^='next step']")
-    assert step_of(browser) == 1
+    assert current_step(browser) == 1
     press(browser, Keys.ARROW_RIGHT, Keys.ARROW_RIGHT, Keys.ARROW_LEFT)
-    assert step_of(browser) == 2 and fragment(browser) == "#step=2"
+    assert current_step(browser) == 2 and fragment(browser) == "#step=2"
     slider = find(browser, "input[type=range]")[0]
     slider.send_keys(Keys.ARROW_RIGHT)
-    assert step_of(browser) == 3
+    assert current_step(browser) == 3
     assert slider.get_attribute("aria-valuetext") == "step 3 of 4: Process 1 sends 1.1 to process 2."
     slider.send_keys(Keys.END)
     find(browser, ".to-step")[0].click()
-    assert step_of(browser) == 1
+    assert current_step(browser) == 1
 
 
 def test_a_step_marks_what_it_changes(opened, rst_1b):
@@ -51,9 +51,9 @@ def test_a_step_marks_what_it_changes(opened, rst_1b):
     assert [row.text for row in find(browser, ".statements .label")] == ["d1", "d2", "d3", "d4", "d5"]
 
 
-def test_the_address_reopens_the_same_picture(opened, rst_1b):
+def test_the_url_fragment_restores_the_view(opened, rst_1b):
     browser = opened(rst_1b, fragment="#step=2&select=p1&zoom=1.5&hide=2&theme=dark")
-    assert step_of(browser) == 2 and text(browser, ".selection-card .lead").startswith(
+    assert current_step(browser) == 2 and text(browser, ".selection-card .lead").startswith(
         "3.1 from process 3 to process 1"
     )
     assert find(browser, "[aria-pressed=true]")[0].text == "process 2"
@@ -62,7 +62,7 @@ def test_the_address_reopens_the_same_picture(opened, rst_1b):
     click(browser, "[aria-label^='next step']")
     assert fragment(browser) == before.replace("step=2", "step=3")
     browser.execute_async_script("addEventListener('hashchange', () => arguments[0]()); location.hash = '#step=1'")
-    assert step_of(browser) == 1 and find(browser, "[aria-pressed=true]") == []
+    assert current_step(browser) == 1 and find(browser, "[aria-pressed=true]") == []
 
 
 @pytest.mark.parametrize(
@@ -75,9 +75,9 @@ def test_the_address_reopens_the_same_picture(opened, rst_1b):
         "#select=<b>&branch=1.99.x",
     ],
 )
-def test_an_address_that_fits_no_run_opens_the_start(opened, rst_1b, bad):
+def test_an_invalid_url_fragment_opens_the_initial_state(opened, rst_1b, bad):
     browser = opened(rst_1b, fragment=bad)
-    assert step_of(browser) == 0 and find(browser, ".selected") == []
+    assert current_step(browser) == 0 and find(browser, ".selected") == []
 
 
 def test_a_packet_shows_what_it_carries_and_why(opened):
@@ -91,7 +91,7 @@ def test_a_packet_shows_what_it_carries_and_why(opened):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_the_light_shows_the_causal_past_and_future(opened, seed):
+def test_selecting_a_packet_highlights_its_causal_past(opened, seed):
     trace = random_trace("ks", Bounds(4, 8), 24, seed)
     run = Run(calls_of("ks", trace.bounds), trace.bounds)
     number = len([step for step in trace.steps if step.is_send]) // 2
@@ -123,7 +123,7 @@ def test_all_keys_work_wherever_the_focus_is(opened, rst_1b, focus):
     press(browser, Keys.ARROW_DOWN, Keys.ARROW_DOWN)
     assert fragment(browser) == "#step=4&select=p3"
     press(browser, Keys.HOME)
-    assert step_of(browser) == 0
+    assert current_step(browser) == 0
     press(browser, Keys.ESCAPE, "+", "t", "?")
     assert find(browser, "dialog[open]")
     unreachable = browser.execute_script(
@@ -154,7 +154,7 @@ def test_a_hostile_trace_shows_as_text(opened, tmp_path):
     assert EVIL in text(browser, ".selection-card") and browser.execute_script("return window.hit") is None
 
 
-def layouts(browser):
+def count_layouts(browser):
     """How often the browser has computed the layout of the page."""
     found = browser.execute_cdp_cmd("Performance.getMetrics", {})["metrics"]
     return next(metric["value"] for metric in found if metric["name"] == "LayoutCount")
@@ -165,10 +165,10 @@ def test_735_steps_are_drawn_once_and_a_step_changes_little_of_the_diagram(opene
     trace = random_trace("bss", Bounds(5, 200, dests="broadcast"), 735)
     assert len(trace.steps) == 735
     browser.execute_cdp_cmd("Performance.enable", {})
-    before = layouts(browser)
+    before = count_layouts(browser)
     opened(trace, fragment="#step=end")
     assert len(find(browser, ".canvas .event")) == 735
-    drawn = layouts(browser)
+    drawn = count_layouts(browser)
     assert drawn - before < 50  # not one for each event
     changes, is_kept = browser.execute_script(
         "const seen = new MutationObserver(() => {}), first = document.querySelector('.canvas .event');"
@@ -177,8 +177,8 @@ def test_735_steps_are_drawn_once_and_a_step_changes_little_of_the_diagram(opene
         "  document.dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft'})); document.body.offsetTop; }"
         "return [seen.takeRecords().length, first.isConnected];"
     )
-    assert step_of(browser) == 715 and is_kept
-    assert 0 < changes < 20 * 100 and layouts(browser) - drawn < 20 * 10
+    assert current_step(browser) == 715 and is_kept
+    assert 0 < changes < 20 * 100 and count_layouts(browser) - drawn < 20 * 10
 
 
 def test_the_saved_picture_is_an_svg_with_its_styles(opened, rst_1b):
@@ -206,7 +206,7 @@ def test_the_saved_png_is_a_picture_of_twice_the_size(opened, rst_1b):
     assert width == 2 * (shown + 92) and size > 10_000
 
 
-def test_the_light_of_an_event_holds_what_it_delivers(opened, rst_1b):
+def test_the_highlighted_past_of_an_event_includes_its_delivery(opened, rst_1b):
     browser = opened(rst_1b, fragment="#step=4&select=e4.2")
     lit = {e.get_attribute("aria-label").split(":")[0] for e in find(browser, ".packet.in-past")}
     assert lit == {"3.1 from process 3 to process 1", "1.1 from process 1 to process 2"}
@@ -238,7 +238,7 @@ def test_several_runs_are_chosen_from_a_list(opened, rst_1b):
     assert text(browser, "h1").startswith("Kshemkalyani") and fragment(browser) == "#trace=2&step=0"
 
 
-def test_it_prints_in_light_colours_on_paper(opened, rst_1b):
+def test_the_page_prints_to_pdf_from_the_dark_theme(opened, rst_1b):
     import base64
 
     printed = base64.b64decode(opened(rst_1b, fragment="#theme=dark").print_page())

@@ -11,26 +11,26 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.engine import explore
-from precede.checker.page import document_of, page
-from precede.checker.page.blockers import blockers
-from precede.checker.page.building import embedded
+from precede.checker.page import build_document, render_page
+from precede.checker.page.blockers import find_blockers
+from precede.checker.page.building import embed_json
 from precede.checker.page.neighbourhood import LATER, NEVER, UNKNOWN
-from precede.checker.page.pairs import shown
+from precede.checker.page.pairs import build_view
 from precede.checker.run import Run
 from schedules import calls_of, random_trace
 
 
 def test_a_complete_neighbourhood_has_the_states_and_steps_that_the_engine_counts():
     bounds = Bounds(3, 2)
-    graph = document_of(random_trace("ks", bounds, 3))["graph"]
+    graph = build_document(random_trace("ks", bounds, 3))["graph"]
     result = explore(calls_of("ks", bounds), bounds, ("CausalOrder",))
     assert graph["complete"] and len(graph["nodes"]) == result.distinct_states
     assert sum(len(node[3]) for node in graph["nodes"]) == result.transitions
 
 
-def test_an_outlook_is_what_can_be_reached_and_a_cut_graph_claims_no_more(rst_1b):
+def test_outlooks_match_reachability_and_stay_sound_in_a_truncated_graph(rst_1b):
     trace = replace(rst_1b, bounds=Bounds(3, 2))
-    whole, cut = document_of(trace)["graph"], document_of(trace, ahead=100)["graph"]
+    whole, cut = build_document(trace)["graph"], build_document(trace, ahead=100)["graph"]
     steps = [(i, "wrong" if wrong else to) for i, node in enumerate(whole["nodes"]) for _, to, *wrong in node[3]]
     before = networkx.ancestors(networkx.DiGraph(steps), "wrong")
     outlooks = [node[2] for node in whole["nodes"]]
@@ -40,16 +40,16 @@ def test_an_outlook_is_what_can_be_reached_and_a_cut_graph_claims_no_more(rst_1b
 
 
 def test_the_neighbourhood_stops_at_its_size(rst_1b):
-    assert 39_000 < len(embedded(document_of(rst_1b, size=40_000))) < 42_000
+    assert 39_000 < len(embed_json(build_document(rst_1b, size=40_000))) < 42_000
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize(("model", "bounds"), [("ks", Bounds(3, 4)), ("rst", Bounds(5, 8)), ("gk", Bounds(4, 6))])
 def test_a_full_page_is_just_below_a_megabyte(model, bounds):
-    assert 800_000 < len(page([shown(random_trace(model, bounds, 6))]).encode()) < 10**6
+    assert 800_000 < len(render_page([build_view(random_trace(model, bounds, 6))]).encode()) < 10**6
 
 
-def waits(model, dests):
+def collect_waits(model, dests):
     """The model, the receiver's state and the packet of every wait in a random run."""
     bounds = Bounds(3, 14, dests=dests)
     run = Run(calls_of(model, bounds), bounds)
@@ -61,16 +61,16 @@ def waits(model, dests):
 
 
 def test_the_blockers_of_rst_and_bss_are_exactly_the_cells_that_fail_d1():
-    for model, state, packet in waits("rst", "multicast"):
+    for model, state, packet in collect_waits("rst", "multicast"):
         j = state.j - 1
         behind = [k for k in range(3) if packet.control[k][j] > state.DELIV[k]]
-        assert blockers(model, state, packet) == [((k, j), ("DELIV", k)) for k in behind]
-    for model, state, packet in waits("bss", "multicast"):
+        assert find_blockers(model, state, packet) == [((k, j), ("DELIV", k)) for k in behind]
+    for model, state, packet in collect_waits("bss", "multicast"):
         behind = [k for k in range(3) if packet.control[k] > state.V[k] + (k == packet.sender - 1)]
-        assert blockers(model, state, packet) == [((k,), ("V", k)) for k in behind]
+        assert find_blockers(model, state, packet) == [((k,), ("V", k)) for k in behind]
 
 
 @pytest.mark.parametrize("model", ["rst", "bss", "ks", "jang", "gk", "ses", "prs", "kimkim", "psync", "chains-two"])
 def test_every_wait_has_a_blocker(model):
-    found = [blockers(*wait) for wait in waits(model, "broadcast")]
+    found = [find_blockers(*wait) for wait in collect_waits(model, "broadcast")]
     assert found and all(found)

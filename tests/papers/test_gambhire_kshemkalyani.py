@@ -39,7 +39,7 @@ class Process:
                 for l in range(1, N + 1):
                     self.PREV[k][l] += self.CONC[k][l]  # E4
                     self.CONC[k][l] = 0  # E5
-        copy = Copy(i, copied(self.PREV), copied(self.CONC), list(self.MCV), list(self.ECV))  # E6
+        copy = Copy(i, copy_matrix(self.PREV), copy_matrix(self.CONC), list(self.MCV), list(self.ECV))  # E6
         self.CONC[i][j] += 1  # E7
         return copy
 
@@ -53,7 +53,7 @@ class Process:
         if self.vectors:
             self.ECV = list(map(max, self.ECV, m.ECV))
             self.MCV = list(map(max, self.MCV, m.MCV))  # Definition 5.3
-        SC = copied(m.CONC)
+        SC = copy_matrix(m.CONC)
         SC[m.i][j] += 1  # R3
         self.DELIV[m.i] += 1  # R4
         for k in range(1, N + 1):  # R5, R6
@@ -63,7 +63,7 @@ class Process:
                 self.PREV[k][l] = max(own, theirs)  # R8
 
 
-def copied(matrix: list[list[int]]) -> list[list[int]]:
+def copy_matrix(matrix: list[list[int]]) -> list[list[int]]:
     return [list(row) for row in matrix]
 
 

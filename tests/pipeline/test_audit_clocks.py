@@ -9,11 +9,11 @@ import pyarrow as pa
 import pytest
 
 from audit_reference import Reference, random_run
-from precede.checker.pipeline.audit.judging import judge
-from precede.checker.pipeline.audit.tables import DELIVER, SEND, filled
+from precede.checker.pipeline.audit.judging import analyse_execution
+from precede.checker.pipeline.audit.tables import DELIVER, SEND, events_from_columns
 
 
-def table_of(events):
+def events_table(events):
     """Events (host, clock) as EVENTS, one a line."""
     columns = {
         "execution": pa.array(["x"] * len(events)),
@@ -23,14 +23,14 @@ def table_of(events):
         "file": pa.array([0] * len(events), pa.int32()),
         "line": pa.array(range(1, len(events) + 1), pa.int64()),
     }
-    return filled(columns, len(events))
+    return events_from_columns(columns, len(events))
 
 
-def judged(events):
-    return judge("x", table_of(events))
+def analyse_log(events):
+    return analyse_execution("x", events_table(events))
 
 
-def messages(found):
+def inferred_messages(found):
     """(sender:its event, receiver) of every inferred message."""
     e, p = found.execution, found.paired
     return sorted(
@@ -40,7 +40,7 @@ def messages(found):
     )
 
 
-def clocked(events):
+def compute_clocks(events):
     """Return a run's vector clocks, and (send event, receiver) for each receipt that advances the sender's entry."""
     clocks, carried, found, news = {}, {}, [], []
     for p, kind, m, _ in events:
@@ -58,51 +58,54 @@ def clocked(events):
     return found, sorted(news)
 
 
-def test_every_reception_that_brings_news_is_found_and_nothing_else():
+def test_exactly_the_receipts_that_advance_a_clock_are_inferred():
     overtaken = 0
     for seed in range(300):
         events = random_run(seed, processes=2 + seed % 4, messages=8)
-        log, news = clocked(events)
-        found = judged(log)
-        assert messages(found) == news, seed
-        assert not found.counts and found.by_clocks
+        log, news = compute_clocks(events)
+        found = analyse_log(log)
+        assert inferred_messages(found) == news, seed
+        assert not found.problem_counts and found.by_clocks
         overtaken += len(Reference(events).early())
         assert found.verdict in ("synchronous", "causal")
     assert overtaken > 100  # and clocks alone show none of them
 
 
-def test_two_messages_received_in_one_event_are_told_apart_and_one_known_through_the_other_is_not_invented():
+def test_simultaneous_receipts_are_distinguished_from_a_relayed_message():
     log = [("a", {"a": 1}), ("b", {"b": 1}), ("c", {"c": 1, "a": 1, "b": 1})]
-    assert messages(judged(log)) == [("a:1", "c"), ("b:1", "c")]
-    assert judged(log).untold["several messages received in one event"] == 1
+    assert inferred_messages(analyse_log(log)) == [("a:1", "c"), ("b:1", "c")]
+    assert analyse_log(log).ambiguities["several messages received in one event"] == 1
     relayed = [("a", {"a": 1}), ("b", {"b": 1, "a": 1}), ("c", {"c": 1, "a": 1, "b": 1})]
-    assert messages(judged(relayed)) == [("a:1", "b"), ("b:1", "c")]
+    assert inferred_messages(analyse_log(relayed)) == [("a:1", "b"), ("b:1", "c")]
 
 
 def test_one_event_received_by_several_is_one_multicast():
-    found = judged([("a", {"a": 1}), ("b", {"a": 1, "b": 1}), ("c", {"a": 1, "c": 1})])
+    found = analyse_log([("a", {"a": 1}), ("b", {"a": 1, "b": 1}), ("c", {"a": 1, "c": 1})])
     assert [int(k) for k in found.execution.kind].count(SEND) == 1
-    assert found.untold["one event sent to several"] == 1 and found.verdict == "synchronous"
+    assert found.ambiguities["one event sent to several"] == 1 and found.verdict == "synchronous"
 
 
-def test_what_the_log_lacks_is_said_and_not_guessed():
-    first = judged([("a", {"a": 5, "b": 3}), ("b", {"b": 4})])
-    assert messages(first) == [] and first.untold["first events missing"] == 2
-    assert first.untold["known before the log begins"] == 1
-    absent = judged([("a", {"a": 1}), ("a", {"a": 2, "z": 9})])
-    assert messages(absent) == [] and absent.untold["received from processes that have no events in the log"] == 1
-    missing = judged([("b", {"b": 1}), ("b", {"b": 3}), ("a", {"a": 1}), ("a", {"a": 2, "b": 2})])
-    assert missing.untold["received from events that the log lacks"] == 1
-    still = judged([("a", {"a": 1}), ("b", {"b": 0}), ("b", {"a": 1, "b": 0})])
-    assert messages(still) == [("a:1", "b")] and still.untold["clocks that do not tick"] == 1
+def test_missing_events_are_reported_and_not_guessed():
+    first = analyse_log([("a", {"a": 5, "b": 3}), ("b", {"b": 4})])
+    assert inferred_messages(first) == [] and first.ambiguities["first events missing"] == 2
+    assert first.ambiguities["known before the log begins"] == 1
+    absent = analyse_log([("a", {"a": 1}), ("a", {"a": 2, "z": 9})])
+    assert (
+        inferred_messages(absent) == []
+        and absent.ambiguities["received from processes that have no events in the log"] == 1
+    )
+    missing = analyse_log([("b", {"b": 1}), ("b", {"b": 3}), ("a", {"a": 1}), ("a", {"a": 2, "b": 2})])
+    assert missing.ambiguities["received from events that the log lacks"] == 1
+    still = analyse_log([("a", {"a": 1}), ("b", {"b": 0}), ("b", {"a": 1, "b": 0})])
+    assert inferred_messages(still) == [("a:1", "b")] and still.ambiguities["clocks that do not tick"] == 1
 
 
 def test_events_out_of_order_in_the_log_are_sorted_by_their_own_component():
-    found = judged([("a", {"a": 2, "b": 1}), ("b", {"b": 1}), ("a", {"a": 1})])
-    assert messages(found) == [("b:1", "a")] and found.untold["out of order in the log"] == 1
+    found = analyse_log([("a", {"a": 2, "b": 1}), ("b", {"b": 1}), ("a", {"a": 1})])
+    assert inferred_messages(found) == [("b:1", "a")] and found.ambiguities["out of order in the log"] == 1
 
 
-WRONG = {
+FAULTY_CLOCKS = {
     "gap": ([("a", {"a": 1}), ("a", {"a": 4})], 2),
     "no-own-component": ([("a", {"a": 1}), ("a", {"b": 1})], 2),
     "clock-decreases": ([("b", {"b": 1}), ("b", {"b": 2}), ("a", {"a": 1, "b": 2}), ("a", {"a": 2, "b": 1})], 4),
@@ -112,12 +115,12 @@ WRONG = {
 }
 
 
-@pytest.mark.parametrize("code", WRONG)
+@pytest.mark.parametrize("code", FAULTY_CLOCKS)
 def test_each_fault_of_clocks_is_found_with_its_line_and_no_other(code):
-    log, line = WRONG[code]
-    clean = [(f"x{host}", {f"x{q}": k for q, k in clock.items()}) for host, clock in clocked(random_run(1))[0]]
-    found = judged(clean + log)
-    assert dict(found.counts) == {code: 1}
+    log, line = FAULTY_CLOCKS[code]
+    clean = [(f"x{host}", {f"x{q}": k for q, k in clock.items()}) for host, clock in compute_clocks(random_run(1))[0]]
+    found = analyse_log(clean + log)
+    assert dict(found.problem_counts) == {code: 1}
     assert [(p.code, p.line) for p in found.problems] == [(code, len(clean) + line)]
 
 
@@ -127,11 +130,11 @@ def test_each_fault_of_clocks_is_found_with_its_line_and_no_other(code):
               '{"a":' + " " * 2_000_000 + "1}"]
 )  # fmt: skip
 def test_hostile_clocks_are_problems(clock):
-    found = judged([("a", {"a": 1}), ("a", clock)])
-    assert dict(found.counts) == {"bad-clock": 1}
+    found = analyse_log([("a", {"a": 1}), ("a", clock)])
+    assert dict(found.problem_counts) == {"bad-clock": 1}
     assert len(found.problems[0].text) < 200
 
 
-def test_clocks_that_know_each_other_are_a_cycle_and_reported():
-    found = judged([("a", {"a": 1}), ("a", {"a": 2, "b": 2}), ("b", {"b": 1}), ("b", {"b": 2, "a": 2})])
-    assert found.counts["clocks-disagree"] + found.counts["cycle"] >= 1
+def test_mutually_dependent_clocks_are_reported():
+    found = analyse_log([("a", {"a": 1}), ("a", {"a": 2, "b": 2}), ("b", {"b": 1}), ("b", {"b": 2, "a": 2})])
+    assert found.problem_counts["clocks-disagree"] + found.problem_counts["cycle"] >= 1

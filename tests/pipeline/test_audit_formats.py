@@ -12,22 +12,22 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from audit_formats import WRITERS, ndjson, spans
-from audit_logs import TRIANGLE, audited, written
+from audit_logs import TRIANGLE, run_audit, write_log
 from audit_reference import Reference, random_run
 from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem
 from precede.checker.pipeline.audit import running
-from precede.checker.pipeline.audit.readers.times import times_of
-from precede.checker.pipeline.audit.readers.words import Words
-from precede.checker.pipeline.audit.sources import Reading
+from precede.checker.pipeline.audit.readers.times import parse_times
+from precede.checker.pipeline.audit.readers.words import Vocabulary
+from precede.checker.pipeline.audit.sources import ReadOptions
 from precede.checker.pipeline.audit.tables import DELIVER, OTHER, RECEIVE, SEND
 
 LOGS = Path(__file__).parent / "data" / "logs"
-ORDERED = "".join(TRIANGLE.splitlines(keepends=True)[:3])
+CLEAN_LOG = "".join(TRIANGLE.splitlines(keepends=True)[:3])
 
 
-def answer(folder, text):
-    return running.run(running.Request([written(folder, text, "log")], Reading()), lambda text: None)
+def audit_text(folder, text):
+    return running.run_audit(running.AuditRequest([write_log(folder, text, "log")], ReadOptions()), lambda text: None)
 
 
 @pytest.mark.parametrize(
@@ -48,7 +48,7 @@ def answer(folder, text):
     ],
 )
 def test_small_logs_give_their_right_answers(capsys, name, parser, code, events, messages):
-    exit_code, found = audited(capsys, LOGS / name, *(["--parser", parser] if parser else []))
+    exit_code, found = run_audit(capsys, LOGS / name, *(["--parser", parser] if parser else []))
     (one,) = found["executions"]
     assert (exit_code, one["events"], one["messages"]) == (code, events, messages)
     assert [(p["line"], "host" in p["text"]) for p in one["problems"]] == [(2, True)] * (code == 3)
@@ -63,7 +63,7 @@ def test_one_execution_has_one_verdict_in_every_format(tmp_path, examples):
         events = random_run(seed, processes, messages, lost=0)
         verdicts, early = set(), len(Reference(events).early())
         for name, write in WRITERS.items():
-            found = answer(tmp_path, write(events))
+            found = audit_text(tmp_path, write(events))
             (one,) = found.documents
             assert (found.doubts, one["messages"], one["early_deliveries"]) == ([], messages, early), name
             verdicts.add(one["verdict"])
@@ -93,12 +93,12 @@ def test_lines_as_programs_print_them(tmp_path, header, line):
     events = random_run(3, 3, 8, lost=0)
     verbs = {"send": "sent", "deliver": "delivered"}
     lines = (line.format(p=f"p{p}", verb=verbs[kind], m=m) for p, kind, m, _ in events if kind in verbs)
-    found, early = answer(tmp_path, header + "\n".join(lines)), len(Reference(events).early())
+    found, early = audit_text(tmp_path, header + "\n".join(lines)), len(Reference(events).early())
     (one,) = found.documents
     assert early > 0 and (found.doubts, one["messages"], one["early_deliveries"]) == ([], 8, early)
 
 
-SPELLINGS = (
+CLOCK_NOTATIONS = (
     json.dumps,
     str,
     lambda clock: "{" + ", ".join(f"{p}={n}" for p, n in clock.items()) + "}",
@@ -116,7 +116,7 @@ LAYOUTS = (
 
 
 @pytest.mark.parametrize("examples", [2, pytest.param(60, marks=pytest.mark.sweep)])
-def test_clocks_in_every_spelling_and_place_never_hide_a_violation(tmp_path, examples):
+def test_violations_are_found_with_every_clock_notation_and_line_layout(tmp_path, examples):
     @settings(max_examples=examples, deadline=None, derandomize=True)
     @given(st.integers(0, 10**6))
     def check(seed):
@@ -128,8 +128,10 @@ def test_clocks_in_every_spelling_and_place_never_hide_a_violation(tmp_path, exa
             clocks.setdefault(m, clocks[p])
             lines.append((f"p{p}", clocks[p], f"{kind} {m}" if m else "think a while"))
         early = len(Reference(events).early())
-        for text in ("\n".join(lay(p, spell(c), t) for p, c, t in lines) for spell in SPELLINGS for lay in LAYOUTS):
-            found = answer(tmp_path, text)
+        for text in (
+            "\n".join(lay(p, spell(c), t) for p, c, t in lines) for spell in CLOCK_NOTATIONS for lay in LAYOUTS
+        ):
+            found = audit_text(tmp_path, text)
             assert (found.doubts, found.documents[0]["messages"], found.documents[0]["early_deliveries"]) == (
                 [],
                 6,
@@ -148,30 +150,30 @@ def test_clocks_in_every_spelling_and_place_never_hide_a_violation(tmp_path, exa
         (TRIANGLE.replace('"process"', '"box"'), "--field process=NAME", "--field process=box", 12),
         (TRIANGLE.rsplit("{", 1)[0].replace("destinations", "for"), "`for` was ignored", "--field to=for", 12),
         ("process,kind,id,time\na,tx,1,1\na,tx,2,2\nb,rx,1,4\nb,rx,2,3", "--order time", "--order time", 12),
-        (ORDERED + '{"process": "c", "kind": "peek", "message": "m1"}', "`peek` (line 4)", "--other peek", 0),
-        (ORDERED + '{"process": "c", "message": "m1"}', "log:4: events do not say", None, None),
-        (ORDERED + '{"process": "c", "kind": "rx", "message": "m9"}', "log:4: receipts have no sends", None, None),
-        (ORDERED + '{"process": "c", "text": "consumed m1"}', "log:4: events do not say", None, None),
+        (CLEAN_LOG + '{"process": "c", "kind": "peek", "message": "m1"}', "`peek` (line 4)", "--other peek", 0),
+        (CLEAN_LOG + '{"process": "c", "message": "m1"}', "log:4: events do not say", None, None),
+        (CLEAN_LOG + '{"process": "c", "kind": "rx", "message": "m9"}', "log:4: receipts have no sends", None, None),
+        (CLEAN_LOG + '{"process": "c", "text": "consumed m1"}', "log:4: events do not say", None, None),
         ("process,message\na,m1\nb,m1", "--field kind=NAME", None, None),
         ("host,worker,op,id\nx,a,tx,1\nx,b,rx,1", "one process", "--field process=worker", 0),
-        (ORDERED + "noise\n" * 3, "half of the lines", None, None),
+        (CLEAN_LOG + "noise\n" * 3, "half of the lines", None, None),
         ("a sends m1\na sends m2\nb got m2\nB got m1", "differ only in case", None, None),
         ('a {"a":1} ask\na {"a":2} ask\nb {"a":2,"b":1} got it\nb {"a":2,"b":2} got it', "nothing new", None, None),
         ('alice {"alice":1} x\nalcie {"alice":2} y\nbob {"alice":1,"bob":1} z', "spelling", None, None),
     ],
     ids=lambda value: str(value)[-20:],
 )
-def test_the_first_line_says_what_was_not_understood_and_its_advice_helps(capsys, tmp_path, text, said, options, then):
-    log = written(tmp_path, text, "log")
+def test_the_first_line_names_the_problem_and_its_suggested_option_works(capsys, tmp_path, text, said, options, then):
+    log = write_log(tmp_path, text, "log")
     assert run(["audit", str(log)]) == 3
     printed = capsys.readouterr().out
     assert printed.startswith("incomplete: ") and said in printed.splitlines()[0] and "realisable" not in printed
-    assert options is None or audited(capsys, log, *options.split())[0] == then
+    assert options is None or run_audit(capsys, log, *options.split())[0] == then
 
 
 def test_a_line_that_an_expression_matches_in_part_was_read(capsys, tmp_path):
-    log = written(tmp_path, "title\n> a tx 1 !\n> b rx 1 !\n")
-    code, found = audited(capsys, log, "--parser", r"(?<host>\w) (?<kind>\w+) (?<message>\d)")
+    log = write_log(tmp_path, "title\n> a tx 1 !\n> b rx 1 !\n")
+    code, found = run_audit(capsys, log, "--parser", r"(?<host>\w) (?<kind>\w+) (?<message>\d)")
     assert code == 0 and found["logs"][0]["passed_over"] == {"count": 1, "first": [1]}
 
 
@@ -179,8 +181,8 @@ def test_appended_runs_of_govector_are_joined_by_their_order(capsys, tmp_path):
     for second, host in enumerate("ab"):
         text = (LOGS / "gov" / f"{host}-Log.txt").read_text()
         runs = [f" \n=== Execution #Mon Jan  2 15:0{minute}:0{second} UTC 2023  ===\n{text}" for minute in (1, 2)]
-        written(tmp_path, "".join(runs), f"{host}-Log.txt")
-    code, found = audited(capsys, tmp_path)
+        write_log(tmp_path, "".join(runs), f"{host}-Log.txt")
+    code, found = run_audit(capsys, tmp_path)
     assert code == 0 and [(e["execution"][-5:], e["messages"]) for e in found["executions"]] == [
         ("run 1", 2),
         ("run 2", 2),
@@ -189,28 +191,28 @@ def test_appended_runs_of_govector_are_joined_by_their_order(capsys, tmp_path):
 
 def test_numbers_that_count_for_each_destination_are_different_messages(tmp_path):
     lines = [("tx", "b", 1), ("tx", "b", 2), ("tx", "c", 1), ("rx", "c", 1), ("rx", "b", 2), ("rx", "b", 1)]
-    (one,) = answer(tmp_path, ndjson({"op": op, "from": "a", "to": to, "seq": n} for op, to, n in lines)).documents
+    (one,) = audit_text(tmp_path, ndjson({"op": op, "from": "a", "to": to, "seq": n} for op, to, n in lines)).documents
     assert (one["messages"], one["fifo_pair"]["early"], one["well_formed"]) == (3, "2 to b", True)
 
 
-def test_spans_are_called_by_topic_and_message_id(tmp_path):
+def test_spans_are_named_by_topic_and_message_id(tmp_path):
     text = spans([(0, "send", "x", None), (0, "send", "y", None), (1, "deliver", "y", None), (1, "deliver", "x", None)])
     named = [
         {"key": f"messaging.{key}", "value": {"stringValue": v}}
         for key, v in (("destination.name", "orders"), ("message.id", "17"))
     ]
     text = text.replace('"x", "name"', f'"x", "attributes": {json.dumps(named)}, "name"')
-    assert answer(tmp_path, text).documents[0]["causal_pair"]["late"] == "orders 17"
+    assert audit_text(tmp_path, text).documents[0]["causal_pair"]["late"] == "orders 17"
 
 
 def test_a_message_that_only_arrived_is_not_delivered_where_deliveries_are_logged(tmp_path):
     sends = "a sends m1 to b\na sends m2 to b\n"
-    assert answer(tmp_path, sends + "b recv m2\nb recv m1\nb delivers m1").exit_code == 0
-    assert answer(tmp_path, sends + "b recv m1\nb recv m2\nb delivers m2").exit_code == 12
+    assert audit_text(tmp_path, sends + "b recv m2\nb recv m1\nb delivers m1").exit_code == 0
+    assert audit_text(tmp_path, sends + "b recv m1\nb recv m2\nb delivers m2").exit_code == 12
 
 
-def test_an_unusable_optional_field_costs_only_itself(tmp_path):
-    found = answer(tmp_path, TRIANGLE.replace('["b"]', '{"x": 1.5}').replace("7.5", '"noon"'))
+def test_an_unusable_optional_field_is_ignored(tmp_path):
+    found = audit_text(tmp_path, TRIANGLE.replace('["b"]', '{"x": 1.5}').replace("7.5", '"noon"'))
     assert (found.exit_code, found.events, found.doubts) == (12, 7, [])
     assert {name: lines["first"] for name, lines in found.logs[0]["unusable_fields"].items()} == {
         "destinations": [2],
@@ -218,7 +220,7 @@ def test_an_unusable_optional_field_costs_only_itself(tmp_path):
     }
 
 
-def test_words_in_all_cases_and_tenses():
+def test_event_words_are_recognised_in_any_case_and_tense():
     kinds = {
         SEND: "SENT publishes Producing broadcasted emitted TX order.published",
         RECEIVE: "recv RX received msgReceived",
@@ -226,7 +228,7 @@ def test_words_in_all_cases_and_tenses():
         OTHER: "ack ACKED send_ack AckReceived",
         None: "send_failed not_delivered sensor record",
     }
-    assert all(Words().kind(word) == kind for kind, words in kinds.items() for word in words.split())
+    assert all(Vocabulary().kind(word) == kind for kind, words in kinds.items() for word in words.split())
 
 
 @pytest.mark.parametrize(
@@ -238,7 +240,7 @@ def test_words_in_all_cases_and_tenses():
     ],
 )  # fmt: skip
 def test_spellings_of_times(texts):
-    first, second = times_of(pa.chunked_array([texts])).to_pylist()
+    first, second = parse_times(pa.chunked_array([texts])).to_pylist()
     assert second - first == 2.5
 
 
@@ -248,34 +250,34 @@ def test_spellings_of_times(texts):
         ("[" * 40_000, "log:1: "), ("a {" * 30_000, "log:1: "), ("x" * 4_000_000, "log:1: "),
         ('[\n{"process": "a"},\n{"process" "b"}]', "log:3: not JSON"), ('[{"process": "a"},', "truncated"),
         (gzip.compress(TRIANGLE.encode())[:-20], "truncated gzip"),
-        (ORDERED + "a sends m1\nb got m1\nc got m1", "two formats explain equally many lines"),
+        (CLEAN_LOG + "a sends m1\nb got m1\nc got m1", "two formats explain equally many lines"),
     ],
     ids=range(7),
 )  # fmt: skip
 def test_a_refusal_names_its_cause(tmp_path, text, cause):
     with pytest.raises(EnvironmentProblem, match=cause):
-        answer(tmp_path, text)
+        audit_text(tmp_path, text)
 
 
 def test_an_empty_list_of_destinations_is_a_broadcast(tmp_path):
-    assert answer(tmp_path, TRIANGLE.replace('["c"]', "[]")).exit_code == 12
+    assert audit_text(tmp_path, TRIANGLE.replace('["c"]', "[]")).exit_code == 12
 
 
-def test_a_gzip_file_that_unpacks_without_end_is_refused(tmp_path):
+def test_a_gzip_bomb_is_refused(tmp_path):
     with pytest.raises(EnvironmentProblem, match="300 times its size"):
-        answer(tmp_path, gzip.compress(b"a sends m1\n" * 500_000) * 100)
+        audit_text(tmp_path, gzip.compress(b"a sends m1\n" * 500_000) * 100)
 
 
-def test_a_field_whose_name_is_no_text_costs_only_its_line(tmp_path):
-    assert answer(tmp_path, TRIANGLE + '{"process": "a", "kind": "send", "\\ud800id": 1}').problems == 1
+def test_a_field_name_with_invalid_unicode_affects_only_its_line(tmp_path):
+    assert audit_text(tmp_path, TRIANGLE + '{"process": "a", "kind": "send", "\\ud800id": 1}').problems == 1
 
 
-def test_a_huge_first_line_costs_only_itself(tmp_path):
-    assert answer(tmp_path, "x" * 4_000_000 + "\n" + TRIANGLE).exit_code == 12
+def test_a_huge_first_line_does_not_affect_the_other_lines(tmp_path):
+    assert audit_text(tmp_path, "x" * 4_000_000 + "\n" + TRIANGLE).exit_code == 12
 
 
 @pytest.mark.parametrize("rounds", [4, pytest.param(60, marks=pytest.mark.sweep)])
-def test_damaged_logs_get_an_answer_or_one_line(capsys, tmp_path, rounds):
+def test_damaged_logs_never_crash_the_audit(capsys, tmp_path, rounds):
     choose = random.Random(1)
     texts = [write(random_run(3, 3, 3)) for write in WRITERS.values()] + [
         p.read_bytes() for p in sorted(LOGS.glob("*.log"))
@@ -286,5 +288,5 @@ def test_damaged_logs_get_an_answer_or_one_line(capsys, tmp_path, rounds):
         for _ in range(choose.randint(1, 4)):
             place = choose.randrange(len(data) + 1)
             data[place : place + choose.choice([0, 0, 1, 4, 30])] = choose.choice(junk)
-        code = run(["audit", str(written(tmp_path, bytes(data)))])
+        code = run(["audit", str(write_log(tmp_path, bytes(data)))])
         assert code in (0, 3, 12, 153), (capsys.readouterr().err.splitlines()[-1], data)

@@ -5,11 +5,11 @@ import json
 
 import pytest
 
-from audit_logs import TRIANGLE, audited, written
+from audit_logs import TRIANGLE, run_audit, write_log
 from precede.checker.cli import run
-from precede.checker.pipeline.audit.readers.encodings import LONGEST_LINE
+from precede.checker.pipeline.audit.readers.encodings import MAX_LINE_LENGTH
 
-BROKEN = {
+BROKEN_LINES = {
     b"{": "not JSON",
     b"a sent it": "looks like an event",
     b'{"kind": "send", "message": "x"}': "no process",
@@ -18,20 +18,20 @@ BROKEN = {
     b'{"process": {"a": 1}, "kind": "send"}': "no process",
     b'{"a": ' + b"[" * 100_000: "not JSON",
     b'{"process": 1} {"process": 2}': "not JSON",
-    b'{"process": "' + b"x" * LONGEST_LINE + b'"}': "a line of more than 16 MiB",
+    b'{"process": "' + b"x" * MAX_LINE_LENGTH + b'"}': "a line of more than 16 MiB",
 }
 
 
-@pytest.mark.parametrize("line", BROKEN, ids=lambda line: line[:40].decode(errors="replace"))
-def test_a_broken_line_costs_only_itself_and_is_reported_with_its_number(capsys, tmp_path, line):
+@pytest.mark.parametrize("line", BROKEN_LINES, ids=lambda line: line[:40].decode(errors="replace"))
+def test_a_broken_line_is_skipped_and_reported_with_its_number(capsys, tmp_path, line):
     lines = TRIANGLE.encode().splitlines()
-    log = written(tmp_path, b"\n".join([*lines[:3], b"", line, *lines[3:]]))
-    code, found = audited(capsys, log)
+    log = write_log(tmp_path, b"\n".join([*lines[:3], b"", line, *lines[3:]]))
+    code, found = run_audit(capsys, log)
     (one,) = found["executions"]
     assert code == 12 and one["causal_pair"]["late_delivered"]["line"] == 9
     assert one["problem_counts"] == {"broken-line": 1}
     problem = one["problems"][0]
-    assert problem["line"] == 5 and BROKEN[line] in problem["text"] and len(problem["text"]) < 200
+    assert problem["line"] == 5 and BROKEN_LINES[line] in problem["text"] and len(problem["text"]) < 200
 
 
 def test_control_characters_and_markup_are_escaped_everywhere(capsys, tmp_path):
@@ -44,7 +44,7 @@ def test_control_characters_and_markup_are_escaped_everywhere(capsys, tmp_path):
             row["destinations"] = [evil + d for d in row["destinations"]]
         if "message" in row:
             row["message"] = evil + row["message"]
-    log = written(tmp_path, "\n".join(map(json.dumps, lines)))
+    log = write_log(tmp_path, "\n".join(map(json.dumps, lines)))
     assert run(["audit", str(log), "--out", str(tmp_path / "out")]) == 12
     printed = capsys.readouterr().out
     assert "\x1b" not in printed and "\u202e" not in printed
@@ -82,15 +82,15 @@ def test_control_characters_and_markup_are_escaped_everywhere(capsys, tmp_path):
     ],
     ids=lambda value: " ".join(value)[:40] if isinstance(value, list) else "",
 )
-def test_what_cannot_be_audited_is_one_line(capsys, tmp_path, monkeypatch, arguments, code, words):
+def test_invalid_input_gives_a_one_line_error(capsys, tmp_path, monkeypatch, arguments, code, words):
     monkeypatch.chdir(tmp_path)
-    written(tmp_path, "", "empty.log")
-    written(tmp_path, bytes(range(256)) * 100, "binary.log")
-    written(tmp_path, b"PAR1 and nothing else", "bad.parquet")
-    written(tmp_path, '{"format": "precede-trace", "version": 2}', "trace.json")
-    written(tmp_path, "a line\n", "text.log")
-    written(tmp_path, "a" * 5000, "slow.log")
-    written(tmp_path, TRIANGLE, "ok.ndjson")
+    write_log(tmp_path, "", "empty.log")
+    write_log(tmp_path, bytes(range(256)) * 100, "binary.log")
+    write_log(tmp_path, b"PAR1 and nothing else", "bad.parquet")
+    write_log(tmp_path, '{"format": "precede-trace", "version": 2}', "trace.json")
+    write_log(tmp_path, "a line\n", "text.log")
+    write_log(tmp_path, "a" * 5000, "slow.log")
+    write_log(tmp_path, TRIANGLE, "ok.ndjson")
     (tmp_path / "empty").mkdir()
     assert run(["audit", *arguments]) == code
     printed = capsys.readouterr()

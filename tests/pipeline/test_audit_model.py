@@ -2,12 +2,12 @@
 
 import pytest
 
-from audit_formats import ndjson, rows
-from audit_logs import TRIANGLE, audited, written
+from audit_formats import ndjson, to_records
+from audit_logs import TRIANGLE, run_audit, write_log
 from audit_reference import Reference, random_run
 
-TWO = "a sends m1 to c\nb sends m2 to c\n"
-IN_TURN = "a sends m1 to c\na sends m2 to c\nc recv m2\nc recv m1\nc delivers m1\n"
+CONCURRENT_SENDS = "a sends m1 to c\nb sends m2 to c\n"
+REORDERED_ARRIVALS = "a sends m1 to c\na sends m2 to c\nc recv m2\nc recv m1\nc delivers m1\n"
 
 
 @pytest.mark.parametrize("model", ["ks", "rst"])
@@ -15,25 +15,27 @@ def test_an_exact_algorithm_refuses_the_first_early_delivery_and_nothing_else(ca
     for seed in range(12):
         reference = Reference(events := random_run(seed))
         first = min((reference.delivery[copy] + 1 for copy in reference.early()), default=None)
-        found = audited(capsys, written(tmp_path, ndjson(rows(events))), "--model", model)[1]["executions"][0]["model"]
+        found = run_audit(capsys, write_log(tmp_path, ndjson(to_records(events))), "--model", model)[1]["executions"][
+            0
+        ]["model"]
         assert (found["verdict"], found["line"]) == ("delivered too early" if first else "follows", first)
 
 
 @pytest.mark.parametrize(
     ("text", "model", "code", "verdict", "line"),
     [
-        (TWO + "c recv m2\nc recv m1\nc delivers m1\nc delivers m2", "ks", 12, "held without need", 5),
-        (TWO + "c recv m2\nc recv m1\nc delivers m2\nc delivers m1", "ks", 0, "follows", None),
-        (IN_TURN + "c delivers m2", "ks", 0, "follows", None),
-        (IN_TURN + "c delivers m2", "null", 12, "held without need", 5),
-        (IN_TURN, "ks", 12, "held without need", 5),
-        (IN_TURN + "c sends m3 to a\nc delivers m2", "ks", 12, "held without need", 6),
+        (CONCURRENT_SENDS + "c recv m2\nc recv m1\nc delivers m1\nc delivers m2", "ks", 12, "held without need", 5),
+        (CONCURRENT_SENDS + "c recv m2\nc recv m1\nc delivers m2\nc delivers m1", "ks", 0, "follows", None),
+        (REORDERED_ARRIVALS + "c delivers m2", "ks", 0, "follows", None),
+        (REORDERED_ARRIVALS + "c delivers m2", "null", 12, "held without need", 5),
+        (REORDERED_ARRIVALS, "ks", 12, "held without need", 5),
+        (REORDERED_ARRIVALS + "c sends m3 to a\nc delivers m2", "ks", 12, "held without need", 6),
         (TRIANGLE, "null", 12, "follows", None),
-        (TWO + "c delivers m1", "bss", 3, "not judged", 1),
+        (CONCURRENT_SENDS + "c delivers m1", "bss", 3, "not judged", 1),
     ],
     ids=range(8),
 )
 def test_waits_are_compared_with_those_of_the_model(capsys, tmp_path, text, model, code, verdict, line):
-    exit_code, found = audited(capsys, written(tmp_path, text), "--model", model)
+    exit_code, found = run_audit(capsys, write_log(tmp_path, text), "--model", model)
     replay = found["executions"][0]["model"]
     assert (exit_code, replay["verdict"], replay["line"]) == (code, verdict, line)

@@ -14,8 +14,8 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem
 from precede.checker.pipeline.audit import generating, on_spark, running, splits
-from precede.checker.pipeline.audit.running import Request
-from precede.checker.pipeline.audit.sources import Reading
+from precede.checker.pipeline.audit.running import AuditRequest
+from precede.checker.pipeline.audit.sources import ReadOptions
 
 DATA = Path(__file__).parent / "data"
 
@@ -26,29 +26,31 @@ def logs(tmp_path_factory):
     folder = tmp_path_factory.mktemp("logs with [a] space")
     lines = folder / "many.ndjson"
     for number in range(6):
-        generating.write_log(lines, generating.traffic(600, 6, 3, 4, number), f"run {number}", append=number > 0)
+        generating.write_log(
+            lines, generating.generate_traffic(600, 6, 3, 4, number), f"run {number}", append=number > 0
+        )
     text = lines.read_text().split("\n")
     text[1000:1000] = ["", "broken", '{"process": 1, "kind": "deliver", "message": "none", "execution": "run 3"}']
     lines.write_text("\n".join(text))
-    generating.write_log(folder / "one.parquet", generating.traffic(1000, 6, 3, 5, 9))
+    generating.write_log(folder / "one.parquet", generating.generate_traffic(1000, 6, 3, 5, 9))
     (folder / "facebook.log").write_bytes((DATA / "facebook-multiple.log").read_bytes())
     return [lines, folder / "one.parquet", folder / "facebook.log"]
 
 
-def answer(logs, out=None, **more):
-    found = running.run(Request(logs, Reading(), out, **more), lambda text: None)
+def run_audit(logs, out=None, **more):
+    found = running.run_audit(AuditRequest(logs, ReadOptions(), out, **more), lambda text: None)
     return found, [json.dumps(document, sort_keys=True) for document in found.documents]
 
 
 @pytest.mark.sweep
-def test_two_workers_give_the_answer_of_one_process(logs, tmp_path, monkeypatch):
-    here, documents = answer(logs)
+def test_two_workers_give_the_same_result_as_one_process(logs, tmp_path, monkeypatch):
+    here, documents = run_audit(logs)
     assert here.engine == "one process" and here.exit_code == 12
     monkeypatch.setattr(splits, "SPLIT_BYTES", 40000)
     monkeypatch.setattr(on_spark, "LARGEST", 800)  # so that the largest is taken out and judged here
     monkeypatch.setattr(on_spark, "BATCH", 5)
     memory = 2**30
-    there, others = answer(logs, tmp_path / "out", master="local-cluster[2,1,1024]", memory=memory)
+    there, others = run_audit(logs, tmp_path / "out", master="local-cluster[2,1,1024]", memory=memory)
     assert others == documents
     assert (there.verdicts, there.problems, there.events) == (here.verdicts, here.problems, here.events)
     assert len(list((tmp_path / "out" / "parts").iterdir())) > 2
@@ -58,9 +60,9 @@ def test_two_workers_give_the_answer_of_one_process(logs, tmp_path, monkeypatch)
 
 
 @pytest.mark.sweep
-def test_an_audit_that_was_stopped_goes_on_where_it_was(logs, tmp_path, monkeypatch):
+def test_an_interrupted_audit_resumes(logs, tmp_path, monkeypatch):
     monkeypatch.setattr(running, "BATCH", 2)
-    _, documents = answer(logs)
+    _, documents = run_audit(logs)
     real, judged = running.audit, []
 
     def stop_at_five(name, table, wanted):
@@ -71,16 +73,16 @@ def test_an_audit_that_was_stopped_goes_on_where_it_was(logs, tmp_path, monkeypa
 
     monkeypatch.setattr(running, "audit", stop_at_five)
     with pytest.raises(KeyboardInterrupt):
-        answer(logs, tmp_path / "out")
+        run_audit(logs, tmp_path / "out")
     monkeypatch.setattr(running, "audit", lambda *given: judged.append(given[0]) or real(*given))
-    found, again = answer(logs, tmp_path / "out")
-    assert again == documents and found.kept == 4
+    found, again = run_audit(logs, tmp_path / "out")
+    assert again == documents and found.resumed == 4
     assert len(judged) == 5 + found.executions - 4
-    same, third = answer(logs, tmp_path / "out")
-    assert third == documents and same.kept == found.executions == len(judged) - 1
+    same, third = run_audit(logs, tmp_path / "out")
+    assert third == documents and same.resumed == found.executions == len(judged) - 1
 
 
-def test_a_folder_goes_on_only_with_the_same_logs_and_settings(logs, tmp_path, capsys):
+def test_an_audit_resumes_only_with_the_same_logs_and_settings(logs, tmp_path, capsys):
     assert run(["audit", str(logs[2]), "--out", str(tmp_path / "out")]) == 0
     assert run(["audit", str(logs[2]), "--out", str(tmp_path / "out"), "--diagrams", "1"]) == 2
     assert run(["audit", str(logs[1]), "--out", str(tmp_path / "out")]) == 2
@@ -88,7 +90,7 @@ def test_a_folder_goes_on_only_with_the_same_logs_and_settings(logs, tmp_path, c
 
 
 @pytest.mark.sweep
-def test_a_kill_at_any_time_leaves_whole_parts_and_the_rest_is_done_later(logs, tmp_path):
+def test_a_killed_audit_leaves_complete_parts_and_resumes(logs, tmp_path):
     out = tmp_path / "out"
     code = (
         "import time; from precede.checker.pipeline.audit import running; running.BATCH = 1; real = running.audit\n"
@@ -102,14 +104,14 @@ def test_a_kill_at_any_time_leaves_whole_parts_and_the_rest_is_done_later(logs, 
         time.sleep(0.1)
     os.kill(child.pid, signal.SIGKILL)
     child.wait()
-    found, documents = answer(logs, out)
-    assert 2 <= found.kept < found.executions
-    assert documents == answer(logs)[1]
+    found, documents = run_audit(logs, out)
+    assert 2 <= found.resumed < found.executions
+    assert documents == run_audit(logs)[1]
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("moment", [".reading-*/_temporary/*", "parts/part-000001.parquet"], ids=["reads", "judges"])
-def test_a_kill_while_spark_works_leaves_whole_parts_and_the_rest_is_done_later(logs, tmp_path, moment):
+def test_a_killed_audit_on_spark_leaves_complete_parts_and_resumes(logs, tmp_path, moment):
     """kill -9 of the driver and of its Java process, when Spark has begun to read or has judged two batches of many."""
     out = tmp_path / "out"
     code = (
@@ -124,15 +126,15 @@ def test_a_kill_while_spark_works_leaves_whole_parts_and_the_rest_is_done_later(
     os.killpg(child.pid, signal.SIGKILL)
     assert child.wait() == -signal.SIGKILL, "it had not come to its end"
     assert list(out.glob(".reading-*")), "Spark was at work"
-    found, documents = answer(logs, out, master="local[2]", memory=2**30)
-    assert (found.kept >= 4) == moment.startswith("parts") and found.kept < found.executions
-    assert documents == answer(logs)[1]
+    found, documents = run_audit(logs, out, master="local[2]", memory=2**30)
+    assert (found.resumed >= 4) == moment.startswith("parts") and found.resumed < found.executions
+    assert documents == run_audit(logs)[1]
     assert not list(out.glob(".*"))
 
 
-def test_a_part_that_is_not_ours_is_refused(logs, tmp_path):
+def test_a_corrupt_part_file_is_refused(logs, tmp_path):
     out = tmp_path / "out"
-    answer(logs[2:], out)
+    run_audit(logs[2:], out)
     next(out.glob("parts/*")).write_bytes(b"PAR1")
     with pytest.raises(EnvironmentProblem, match="cannot be read"):
-        answer(logs[2:], out)
+        run_audit(logs[2:], out)

@@ -8,59 +8,59 @@ import random
 
 import pytest
 
-from audit_reference import Reference, as_events, random_run
-from precede.checker.pipeline.audit.judging import judge
+from audit_reference import Reference, random_run, to_event_table
+from precede.checker.pipeline.audit.judging import analyse_execution
 
 SEEDS = range(400)
 
 
-def judged(events, lines=None):
-    return judge("x", as_events(events, lines))
+def analyse_events(events, lines=None):
+    return analyse_execution("x", to_event_table(events, lines))
 
 
-def copies(found, numbers):
+def named_copies(found, numbers):
     e, p = found.execution, found.paired
-    return [(e.message_name(int(p.of[c])), int(e.process_name(int(p.to[c])))) for c in numbers]
+    return [(e.message_name(int(p.message_of[c])), int(e.process_name(int(p.to[c])))) for c in numbers]
 
 
-def run_of(seed):
+def random_events(seed):
     return random_run(seed, processes=2 + seed % 4, messages=3 + seed % 6, self_addressed=seed % 5 == 0)
 
 
 @pytest.mark.sweep("1", "2", "3")
 @pytest.mark.parametrize("part", range(4))
-def test_early_deliveries_classes_and_smallest_pairs_are_those_of_the_definitions(part):
+def test_early_deliveries_classes_and_smallest_pairs_match_the_reference(part):
     seen = set()
     for seed in SEEDS[100 * part : 100 * part + 100]:
-        events = run_of(seed)
-        reference, found = Reference(events), judged(events)
+        events = random_events(seed)
+        reference, found = Reference(events), analyse_events(events)
         early, in_channel = reference.early(), reference.early_in_channel()
-        assert sorted(copies(found, found.early)) == sorted(early), seed
-        assert sorted(copies(found, found.early_fifo)) == sorted(in_channel), seed
-        assert not found.counts
+        assert sorted(named_copies(found, found.early)) == sorted(early), seed
+        assert sorted(named_copies(found, found.early_fifo)) == sorted(in_channel), seed
+        assert not found.problem_counts
         assert (found.crown is None) == reference.is_synchronous(), seed
         expected = "none" if in_channel else "fifo" if early else "causal" if found.crown else "synchronous"
         assert found.verdict == expected
         seen.add(found.verdict)
         if early:
             pair = found.causal_pair
-            (message, p), late = copies(found, [pair.early])[0], found.execution.message_name(pair.late)
+            (message, p), late = named_copies(found, [pair.early])[0], found.execution.message_name(pair.late)
             assert late in reference.late(message, p)
             assert len(pair.chain) == reference.hops(reference.send[late], reference.send[message])
             assert pair.exact and len(pair.chain) == reference.fewest_hops(), seed
         if in_channel:
             pair = found.fifo_pair
-            (message, p), late = copies(found, [pair.early])[0], found.execution.message_name(pair.late)
+            (message, p), late = named_copies(found, [pair.early])[0], found.execution.message_name(pair.late)
             assert late in reference.late(message, p)
             assert reference.events[reference.send[late]][0] == reference.events[reference.send[message]][0]
     assert seen == {"none", "fifo", "causal", "synchronous"}
 
 
-def test_crowns_are_crowns_and_the_smallest_ones():
+def test_reported_crowns_are_valid_and_smallest():
     sizes = []
     for seed in SEEDS:
         events = random_run(seed, processes=3 + seed % 3, messages=6, lost=0)
-        reference, found = Reference(events), judged(events)
+        reference, found = Reference(events), analyse_events(events)
         if found.crown is None:
             continue
         names = [found.execution.message_name(m) for m in found.crown.messages]
@@ -74,49 +74,49 @@ def test_crowns_are_crowns_and_the_smallest_ones():
 def test_a_crown_of_three_without_one_of_two():
     sends = [(p, "send", f"m{p}", [(p + 1) % 3]) for p in range(3)]
     events = [*sends, *(((p + 1) % 3, "deliver", f"m{p}", None) for p in range(3))]
-    found = judged(events)
+    found = analyse_events(events)
     assert found.verdict == "causal"
     assert len(found.crown.messages) == 3 and found.crown.exact
 
 
 @pytest.mark.sweep
-def test_an_order_of_the_log_that_is_not_that_of_time_changes_nothing():
+def test_sorting_the_log_by_process_changes_nothing():
     for seed in SEEDS:
-        events = run_of(seed)
+        events = random_events(seed)
         by_process = sorted(range(len(events)), key=lambda i: (-events[i][0], i))
-        one, other = judged(events), judged([events[i] for i in by_process])
-        assert not other.counts
+        one, other = analyse_events(events), analyse_events([events[i] for i in by_process])
+        assert not other.problem_counts
         assert one.verdict == other.verdict
-        assert sorted(copies(one, one.early)) == sorted(copies(other, other.early))
+        assert sorted(named_copies(one, one.early)) == sorted(named_copies(other, other.early))
 
 
-def test_sends_without_destinations_have_those_that_deliver_them():
+def test_missing_destinations_are_inferred_from_deliveries():
     for seed in SEEDS[:100]:
         events = random_run(seed, lost=0)
         unsaid = [(p, kind, m, None) for p, kind, m, _ in events]
-        one, other = judged(events), judged(unsaid)
-        assert sorted(copies(one, one.early)) == sorted(copies(other, other.early))
+        one, other = analyse_events(events), analyse_events(unsaid)
+        assert sorted(named_copies(one, one.early)) == sorted(named_copies(other, other.early))
         assert one.verdict == other.verdict
 
 
-def test_what_is_overtaken_and_never_delivered_is_told_apart():
+def test_overtaking_a_lost_message_is_counted_separately():
     events = [(0, "send", "a", [1]), (0, "send", "b", [1]), (1, "deliver", "b", None)]
-    found = judged(events)
-    assert found.verdict == "none" and found.overtook_lost == 1
-    late = judged([*events, (1, "deliver", "a", None)])
-    assert late.verdict == "none" and late.overtook_lost == 0
+    found = analyse_events(events)
+    assert found.verdict == "none" and found.overtook_undelivered == 1
+    late = analyse_events([*events, (1, "deliver", "a", None)])
+    assert late.verdict == "none" and late.overtook_undelivered == 0
 
 
-def test_a_receive_is_an_arrival_where_there_is_a_delivery_and_otherwise_the_delivery():
+def test_a_receive_counts_as_the_delivery_unless_deliveries_are_logged():
     sends = [(0, "send", "a", [1]), (0, "send", "b", [1])]
     arrivals = [(1, "receive", "b", None), (1, "receive", "a", None)]
-    assert judged(sends + arrivals).verdict == "none"
+    assert analyse_events(sends + arrivals).verdict == "none"
     deliveries = [(1, "deliver", "a", None), (1, "deliver", "b", None)]
-    held = judged(sends + arrivals + deliveries)
-    assert held.verdict == "synchronous" and not held.counts
+    held = analyse_events(sends + arrivals + deliveries)
+    assert held.verdict == "synchronous" and not held.problem_counts
 
 
-FAULTY = {
+MALFORMED_RUNS = {
     "sent-twice": [(0, "send", "a", [1]), (1, "deliver", "a", None), (0, "send", "a", [1])],
     "never-sent": [(0, "send", "a", [1]), (1, "deliver", "b", None)],
     "delivered-twice": [(0, "send", "a", [1]), (1, "deliver", "a", None), (1, "deliver", "a", None)],
@@ -128,7 +128,7 @@ FAULTY = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("code", FAULTY)
+@pytest.mark.parametrize("code", MALFORMED_RUNS)
 def test_each_problem_is_found_with_its_line_and_no_other(code):
     clean = [(p + 10, kind, m and f"x{m}", d and [q + 10 for q in d]) for p, kind, m, d in random_run(3, lost=0)]
     wanted = {
@@ -140,15 +140,15 @@ def test_each_problem_is_found_with_its_line_and_no_other(code):
         "cycle": 1,
     }
     for before in (0, len(clean)):
-        found = judged([*clean[:before], *FAULTY[code], *clean[before:]])
-        assert dict(found.counts) == {code: 1}
+        found = analyse_events([*clean[:before], *MALFORMED_RUNS[code], *clean[before:]])
+        assert dict(found.problem_counts) == {code: 1}
         assert [(p.code, p.line) for p in found.problems] == [(code, before + wanted[code])]
 
 
-def test_a_cycle_leaves_the_rest_to_be_judged():
+def test_events_outside_a_cycle_are_still_checked():
     rest = [(5, "send", "p", [6]), (5, "send", "q", [6]), (6, "deliver", "q", None), (6, "deliver", "p", None)]
-    found = judged([*FAULTY["cycle"], *rest])
-    assert found.verdict == "none" and copies(found, found.early) == [("q", 6)]
+    found = analyse_events([*MALFORMED_RUNS["cycle"], *rest])
+    assert found.verdict == "none" and named_copies(found, found.early) == [("q", 6)]
     assert "4 events on or behind" in found.problems[0].text
 
 
@@ -161,8 +161,8 @@ def test_random_disorder_never_raises_and_is_always_reported():
              choose.choice([None, [], [0], [1, 2], [0, 0, 1]]) if kind == "send" else None)
             for kind in kinds
         ]  # fmt: skip
-        found = judged(events)
+        found = analyse_events(events)
         ids = [m for _, kind, m, _ in events if kind == "send"]
         senders = {(m, p) for p, kind, m, _ in events if kind == "send"}  # further lines of a sender may be one send
-        assert len(senders) <= len(set(ids)) + found.counts["sent-twice"] <= len(ids)
+        assert len(senders) <= len(set(ids)) + found.problem_counts["sent-twice"] <= len(ids)
         assert found.verdict in ("none", "fifo", "causal", "synchronous")

@@ -11,12 +11,12 @@ from pyarrow import parquet
 
 from precede.checker.cli import run
 from precede.checker.pipeline.audit import running, splits
-from precede.checker.pipeline.audit.report import document_of
-from precede.checker.pipeline.audit.sources import Reading, find_logs, read_log
+from precede.checker.pipeline.audit.report import build_json_report
+from precede.checker.pipeline.audit.sources import ReadOptions, find_logs, read_log
 
 CASES = Path(__file__).parents[1] / "cases" / "spark"
 GOOD, BAD, PANDAS = CASES / "good.ndjson", CASES / "_bad.ndjson", CASES / "pandas.parquet"
-NAMES = (
+AWKWARD_FILE_NAMES = (
     "_{}",
     ".{}",
     "._{}",
@@ -33,13 +33,17 @@ NAMES = (
 
 
 def audit(*paths, **options):
-    return document_of(running.run(running.Request(paths, Reading(), **options), lambda text: None))
+    return build_json_report(
+        running.run_audit(running.AuditRequest(paths, ReadOptions(), **options), lambda text: None)
+    )
 
 
-def test_spark_gives_the_local_answer_for_any_file_name_and_nanosecond_times(spark, tmp_path, monkeypatch):
+def test_spark_gives_the_local_result_for_any_file_name_and_nanosecond_times(spark, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("_k=v").mkdir()
-    copies = [Path(shutil.copy(log, name.format(f"x{log.suffix}"))) for log in (BAD, PANDAS) for name in NAMES]
+    copies = [
+        Path(shutil.copy(log, name.format(f"x{log.suffix}"))) for log in (BAD, PANDAS) for name in AWKWARD_FILE_NAMES
+    ]
     here = audit(GOOD, BAD, PANDAS, *copies)
     assert (here["exit_code"], here["verdicts"]["fifo"]) == (12, 2 + len(copies))
     there = audit(GOOD, BAD, PANDAS, *copies, master="local[2]", out=Path("out:10 [a]"), diagrams=0)
@@ -79,7 +83,7 @@ def test_a_file_name_need_not_be_utf_8(tmp_path, log):
     assert audit(GOOD, copy, out=tmp_path / "out")["exit_code"] == 12
 
 
-def test_a_file_without_events_is_no_part_of_a_holds(tmp_path):
+def test_a_file_without_events_makes_the_result_incomplete(tmp_path):
     parquet.write_table(parquet.read_table(PANDAS).slice(0, 0), tmp_path / "none.parquet")
     assert audit(GOOD, tmp_path / "none.parquet")["answer"].startswith("incomplete: none.parquet: no event was read")
 
@@ -91,11 +95,11 @@ def test_the_splits_of_a_log_have_its_events_and_line_numbers(tmp_path, monkeypa
     lines = [line + end for line, end in zip(BAD.read_bytes().splitlines(), ends, strict=True)]
     (tmp_path / "a.ndjson").write_bytes(b"\xef\xbb\xbf" + b"".join(lines))
     parquet.write_table(parquet.read_table(PANDAS), tmp_path / "b.parquet", row_group_size=2)
-    logs = find_logs([tmp_path, GOOD], Reading())
+    logs = find_logs([tmp_path, GOOD], ReadOptions())
     parts = [split for log in logs for split in splits.split_log(log)]
     numbered = splits.number_lines(parts, map(splits.count_lines, parts))
     found = pa.concat_tables(table for split in numbered for table in splits.read_split(split))
-    expected = pa.concat_tables(read_log(log, Reading()) for log in logs)
+    expected = pa.concat_tables(read_log(log, ReadOptions()) for log in logs)
     order = [("file", "ascending"), ("line", "ascending")]
     assert found.sort_by(order).to_pylist() == expected.sort_by(order).to_pylist()
 

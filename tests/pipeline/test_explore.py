@@ -16,7 +16,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from compared_explorations import assert_runs, calls_of, in_memory, on_spark, said
+from compared_explorations import assert_counterexamples_replay, calls_of, comparable_fields, in_memory, on_spark
 from precede.checker.bounds import Bounds
 from precede.checker.cli import run
 from precede.checker.engine import Limits
@@ -24,12 +24,12 @@ from precede.checker.errors import EnvironmentProblem, UsageError
 from precede.checker.formats import EXPLORATION
 from precede.checker.loading import load_model
 from precede.checker.pipeline.explore import outcome, search, shuffle
-from precede.checker.pipeline.explore.folder import level_marks
+from precede.checker.pipeline.explore.folder import read_level_records
 from precede.checker.pipeline.explore.names import collision_probability
-from precede.checker.pipeline.explore.outcome import question_of, with_stored_properties
+from precede.checker.pipeline.explore.outcome import describe_problem, with_stored_properties
 from precede.checker.pipeline.explore.tables import TABLES
 from precede.checker.properties import UserProperty
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.models import Model
 from precede.models.catalog import CATALOG
 from protocol_models import Acknowledged, Dependent, Relay, Token, Views
@@ -68,8 +68,8 @@ def test_counts_verdicts_and_lengths_are_those_of_the_engine(
 ) -> None:
     bounds = bounds_of(settings)
     result = on_spark(spark, model, bounds, tmp_path / "out")
-    assert said(result) == said(in_memory(model, bounds))
-    assert_runs(model, bounds, result)
+    assert comparable_fields(result) == comparable_fields(in_memory(model, bounds))
+    assert_counterexamples_replay(model, bounds, result)
 
 
 @pytest.mark.sweep
@@ -77,10 +77,10 @@ def test_workers_find_what_the_driver_finds(spark: SparkSession, tmp_path: Path)
     bounds = Bounds(sends=3, dests="unicast")
     here = on_spark(spark, NULL, bounds, tmp_path / "here")
     there = on_spark(spark, NULL, bounds, tmp_path / "there", few=0)
-    assert said(here) == said(there) == said(in_memory(NULL, bounds))
+    assert comparable_fields(here) == comparable_fields(there) == comparable_fields(in_memory(NULL, bounds))
     assert [p.witness for p in here.properties] == [p.witness for p in there.properties]
-    assert table(tmp_path / "here", "states") == table(tmp_path / "there", "states")
-    assert table(tmp_path / "here", "locals") == table(tmp_path / "there", "locals")
+    assert read_rows(tmp_path / "here", "states") == read_rows(tmp_path / "there", "states")
+    assert read_rows(tmp_path / "here", "locals") == read_rows(tmp_path / "there", "locals")
 
 
 @pytest.mark.sweep
@@ -89,8 +89,8 @@ def test_every_model_of_the_catalog(spark: SparkSession, tmp_path: Path, name: s
     model = CATALOG[name]()
     bounds = Bounds(sends=2, dests="multicast" if model.load == "groups" else model.load, channel=model.channel)
     result = on_spark(spark, model, bounds, tmp_path / "out", few=100)
-    assert said(result) == said(in_memory(model, bounds))
-    assert_runs(model, bounds, result)
+    assert comparable_fields(result) == comparable_fields(in_memory(model, bounds))
+    assert_counterexamples_replay(model, bounds, result)
 
 
 def test_a_model_that_delivers_nothing_decides_nothing(tmp_path: Path) -> None:
@@ -99,22 +99,24 @@ def test_a_model_that_delivers_nothing_decides_nothing(tmp_path: Path) -> None:
     result = on_spark(None, deaf, bounds, tmp_path / "out", properties=("CausalOrder",))
     assert (result.verdict, result.exit_code) == ("incomplete", 3)
     assert "no message was ever delivered" in result.properties[0].note
-    assert said(result) == said(in_memory(deaf, bounds, ("CausalOrder",)))
+    assert comparable_fields(result) == comparable_fields(in_memory(deaf, bounds, ("CausalOrder",)))
 
 
 def test_the_states_on_disk_are_all_states_once(tmp_path: Path) -> None:
     result = on_spark(None, RST, Bounds(sends=2, dests="multicast"), tmp_path / "out")
-    states = table(tmp_path / "out", "states")
+    states = read_rows(tmp_path / "out", "states")
     assert len(states) == len({(row["high"], row["low"]) for row in states}) == result.distinct_states == 484
     assert sum(row["ways"] for row in states) == result.transitions == 801
-    assert {row["local"] for row in table(tmp_path / "out", "locals")} == {o for row in states for o in row["locals"]}
+    assert {row["local"] for row in read_rows(tmp_path / "out", "locals")} == {
+        o for row in states for o in row["locals"]
+    }
 
 
-def test_names_are_contents_and_not_numbers(tmp_path: Path) -> None:
+def test_fingerprints_depend_on_the_state_and_not_on_the_bound(tmp_path: Path) -> None:
     """The smaller bound's states are among the larger's, by name; numbers differ."""
     for sends in (1, 2):
         on_spark(None, RST, Bounds(sends=sends, dests="unicast"), tmp_path / str(sends))
-    small, large = ({(r["high"], r["low"]) for r in table(tmp_path / str(sends), "states")} for sends in (1, 2))
+    small, large = ({(r["high"], r["low"]) for r in read_rows(tmp_path / str(sends), "states")} for sends in (1, 2))
     assert small < large
 
 
@@ -124,32 +126,32 @@ def test_a_collision_is_improbable() -> None:
 
 
 @pytest.mark.sweep
-def test_what_was_committed_is_taken_over(spark: SparkSession, tmp_path: Path) -> None:
+def test_a_stopped_exploration_resumes_from_its_committed_levels(spark: SparkSession, tmp_path: Path) -> None:
     """Stopped after any level, with rubbish of the next one left behind, the search ends as if never stopped."""
     bounds = Bounds(sends=2, dests="multicast")
     whole = on_spark(spark, RST, bounds, tmp_path / "whole")
     part = on_spark(spark, RST, bounds, tmp_path / "part", limits=Limits(states=100))
     assert (part.verdict, part.complete, part.exit_code) == ("incomplete", False, 3)
-    levels = len(level_marks(tmp_path / "part"))
+    levels = len(read_level_records(tmp_path / "part"))
     shutil.copytree(tmp_path / "whole" / "states" / "level=1", tmp_path / "part" / "states" / f"level={levels}")
     shutil.copytree(tmp_path / "whole" / "asked" / "level=1", tmp_path / "part" / "asked" / f"level={levels - 1}")
     (tmp_path / "part" / ".writing").mkdir(exist_ok=True)
     resumed = on_spark(spark, RST, bounds, tmp_path / "part", few=0)
-    assert said(resumed) == said(whole)
+    assert comparable_fields(resumed) == comparable_fields(whole)
     assert resumed.labels == whole.labels
     for name in ("states", "locals", "packets", "steps"):
-        assert table(tmp_path / "part", name) == table(tmp_path / "whole", name)
+        assert read_rows(tmp_path / "part", name) == read_rows(tmp_path / "whole", name)
 
 
 def test_a_finished_exploration_is_only_reported(tmp_path: Path) -> None:
     bounds = Bounds(sends=2, dests="unicast")
     first = on_spark(None, NULL, bounds, tmp_path / "out")
     again = on_spark(None, NULL, bounds, tmp_path / "out")
-    assert said(first) == said(again)
+    assert comparable_fields(first) == comparable_fields(again)
     assert [p.witness for p in first.properties] == [p.witness for p in again.properties]
 
 
-def test_another_question_is_refused(tmp_path: Path) -> None:
+def test_a_folder_of_a_different_problem_is_refused(tmp_path: Path) -> None:
     on_spark(None, NULL, Bounds(sends=1, dests="unicast"), tmp_path / "out")
     with pytest.raises(UsageError, match=r"holds another exploration \(bounds.sends is 1 there, 2 here\)"):
         on_spark(None, NULL, Bounds(sends=2, dests="unicast"), tmp_path / "out")
@@ -157,7 +159,7 @@ def test_another_question_is_refused(tmp_path: Path) -> None:
         on_spark(None, NULL, Bounds(sends=1, dests="unicast"), tmp_path / "out", properties=("CausalOrder",))
 
 
-def test_a_folder_of_something_else_is_refused(tmp_path: Path) -> None:
+def test_a_folder_with_unrelated_files_is_refused(tmp_path: Path) -> None:
     (tmp_path / "notes.txt").write_text("mine")
     with pytest.raises(UsageError, match="there are files there already"):
         on_spark(None, NULL, Bounds(sends=1), tmp_path)
@@ -173,10 +175,10 @@ def test_a_changed_model_is_noticed(tmp_path: Path) -> None:
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("column", ["locals", pytest.param("packets", marks=pytest.mark.sweep)])
-def test_numbers_that_mean_nothing_are_refused(spark: SparkSession, tmp_path: Path, column: str) -> None:
+def test_ids_out_of_range_in_stored_states_are_refused(spark: SparkSession, tmp_path: Path, column: str) -> None:
     bounds = Bounds(sends=2, dests="unicast")
     on_spark(spark, RST, bounds, tmp_path / "out", limits=Limits(states=20))
-    last = len(level_marks(tmp_path / "out")) - 1
+    last = len(read_level_records(tmp_path / "out")) - 1
     for file in (tmp_path / "out" / "states" / f"level={last}").glob("*.parquet"):
         rows = pq.ParquetFile(file).read()
         place = rows.column_names.index(column)
@@ -193,13 +195,13 @@ def test_the_search_stops_when_all_is_decided_unless_told_otherwise(tmp_path: Pa
     bounds = Bounds(sends=2, dests="unicast")
     early = on_spark(None, NULL, bounds, tmp_path / "early", properties=("CausalOrder",))
     assert not early.complete and early.stopped == "every requested property is decided"
-    assert said(early) == said(in_memory(NULL, bounds, ("CausalOrder",)))
+    assert comparable_fields(early) == comparable_fields(in_memory(NULL, bounds, ("CausalOrder",)))
     late = on_spark(None, NULL, bounds, tmp_path / "late", properties=("CausalOrder",), to_the_end=True)
     assert late.complete and late.verdict == "violated"
     assert late.distinct_states == in_memory(NULL, bounds).distinct_states
 
 
-def test_properties_of_the_user_are_judged(tmp_path: Path) -> None:
+def test_user_properties_are_checked(tmp_path: Path) -> None:
     bounds = Bounds(sends=2, dests="unicast")
 
     def quiet(past: Any) -> bool:
@@ -207,18 +209,18 @@ def test_properties_of_the_user_are_judged(tmp_path: Path) -> None:
 
     own = (UserProperty("quiet", "state", frozenset({"past"}), quiet),)
     result = on_spark(None, RST, bounds, tmp_path / "out", properties=own)
-    assert said(result) == said(in_memory(RST, bounds, own))
+    assert comparable_fields(result) == comparable_fields(in_memory(RST, bounds, own))
     assert result.verdict == "violated"
 
 
-def test_the_question_is_kept_with_the_answer(tmp_path: Path) -> None:
+def test_the_problem_is_stored_with_the_result(tmp_path: Path) -> None:
     on_spark(None, RST, Bounds(sends=1, dests="unicast"), tmp_path / "out")
     kept = json.loads((tmp_path / "out" / "exploration.json").read_text())
     assert (kept["format"], kept["version"], kept["bounds"]["sends"]) == ("precede-exploration", 1, 1)
     assert calls_of(RST, Bounds(sends=1)).loaded.name == kept["model"]
 
 
-def table(out: Path, name: str) -> list[dict[str, Any]]:
+def read_rows(out: Path, name: str) -> list[dict[str, Any]]:
     """Return all rows of a stored table in a canonical order."""
     rows: list[dict[str, Any]] = []
     for part in sorted((out / name).glob("level=*")):
@@ -226,28 +228,30 @@ def table(out: Path, name: str) -> list[dict[str, Any]]:
     return sorted(rows, key=lambda row: json.dumps(row, sort_keys=True))
 
 
-def test_a_folder_that_version_0_1_began_with_faults_goes_on_with_its_own_properties(tmp_path):
+def test_a_folder_of_version_0_1_resumes_with_its_own_default_properties(tmp_path):
     claimed = ["CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality"]  # the default for ks then
-    question = ask("ks", sends=2, duplicates=1)
+    question = build_problem("ks", sends=2, duplicates=1)
     assert with_stored_properties(question, tmp_path) == (question, ())
-    values = question_of(question.calls, question.bounds, claimed, None, False)
+    values = describe_problem(question.calls, question.bounds, claimed, None, False)
     (tmp_path / "exploration.json").write_text(json.dumps(EXPLORATION.document(**values)))
     begun, notes = with_stored_properties(question, tmp_path)
     assert list(begun.properties) == claimed and notes[0].startswith("Integrity: not judged")
-    other = ask("ks", sends=2, duplicates=1, properties=["Integrity"])
+    other = build_problem("ks", sends=2, duplicates=1, properties=["Integrity"])
     assert with_stored_properties(other, tmp_path) == (other, ())
 
 
 @pytest.mark.parametrize(("model", "settings"), CASES, ids=lambda case: str(case)[:40])
-def test_small_levels_give_the_same_answer_without_starting_spark(model, settings, tmp_path, monkeypatch) -> None:
+def test_small_levels_give_the_same_result_without_starting_spark(model, settings, tmp_path, monkeypatch) -> None:
     monkeypatch.delattr(outcome, "spark_session")
     bounds = bounds_of(settings)
     expected = in_memory(model, bounds)
     names = tuple(found.name for found in expected.properties)
-    assert said(outcome.explore_on_spark(calls_of(model, bounds), bounds, names, tmp_path / "out")) == said(expected)
+    assert comparable_fields(
+        outcome.explore_on_spark(calls_of(model, bounds), bounds, names, tmp_path / "out")
+    ) == comparable_fields(expected)
 
 
-class JobsInTurn:
+class SequentialJobs:
     """Runs the tasks of Spark's jobs here, the last share first."""
 
     def __init__(self, *given: Any) -> None:
@@ -263,27 +267,29 @@ class JobsInTurn:
 
 
 @pytest.mark.parametrize(("model", "settings"), [CASES[n] for n in (1, 5, 9)], ids=["violated", "rendezvous", "cycles"])
-def test_many_tasks_write_the_states_and_find_the_runs_of_one(model, settings, tmp_path, monkeypatch) -> None:
+def test_many_tasks_give_the_same_states_and_counterexamples_as_one(model, settings, tmp_path, monkeypatch) -> None:
     one = on_spark(None, model, bounds_of(settings), tmp_path / "one")
-    monkeypatch.setattr(outcome, "Jobs", JobsInTurn)
+    monkeypatch.setattr(outcome, "Jobs", SequentialJobs)
     monkeypatch.setattr(search, "FEWEST_A_TASK", 2)
     monkeypatch.setattr(search, "LOCALS_A_PART", 20)
     monkeypatch.setattr(shuffle, "BYTES_AT_ONCE", 100)
     many = on_spark(None, model, bounds_of(settings), tmp_path / "many", few=0)
     assert list((tmp_path / "many").glob("states/*/part-00002-*"))
-    assert said(many) == said(one) and table(tmp_path / "many", "states") == table(tmp_path / "one", "states")
+    assert comparable_fields(many) == comparable_fields(one) and read_rows(tmp_path / "many", "states") == read_rows(
+        tmp_path / "one", "states"
+    )
     assert [p.witness for p in many.properties] == [p.witness for p in one.properties]
 
 
 @pytest.mark.parametrize("levels", [0, 3])
-def test_all_tables_are_those_of_version_0_1_also_when_its_folder_is_resumed(levels: int, tmp_path: Path) -> None:
+def test_tables_equal_those_of_version_0_1_also_after_resuming(levels: int, tmp_path: Path) -> None:
     stored = Path(__file__).parent / "data" / "explorations" / "ks"
     out = shutil.copytree(stored, tmp_path / "out")
     for mark in sorted((out / "levels").iterdir())[levels:]:
         mark.unlink()
     assert run(["explore", "ks", "--sends", "2", "--out", str(out)]) == 0
     for name in TABLES:
-        assert table(out, name) == table(stored, name), name
+        assert read_rows(out, name) == read_rows(stored, name), name
 
 
 def test_a_changed_bit_in_a_file_of_states_is_noticed(tmp_path: Path) -> None:

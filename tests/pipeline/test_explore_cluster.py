@@ -11,56 +11,73 @@ from pathlib import Path
 
 import pytest
 
-from precede.checker.pipeline.explore.folder import level_marks
-from spark_clusters import can_shadow, cluster, precede, shadowed
+from precede.checker.pipeline.explore.folder import read_level_records
+from spark_clusters import can_shadow, cluster, run_precede, shadow_prefix
 
 pytestmark = pytest.mark.sweep
 
-QUESTION = ["null", "--sends", "2", "--property", "CausalOrder"]
-ALIKE = ("verdict", "exit_code", "distinct_states", "transitions", "depth", "properties", "local_states", "packets")
+PROBLEM_ARGUMENTS = ["null", "--sends", "2", "--property", "CausalOrder"]
+COMPARED_FIELDS = (
+    "verdict",
+    "exit_code",
+    "distinct_states",
+    "transitions",
+    "depth",
+    "properties",
+    "local_states",
+    "packets",
+)
 
 
-def test_two_workers_give_the_answer_of_check(tmp_path: Path) -> None:
+def test_two_workers_give_the_same_result_as_check(tmp_path: Path) -> None:
     answers = {}
     with cluster(tmp_path) as url:
-        for name, question in {"violated": QUESTION, "holds": ["rst", "--sends", "2"]}.items():
+        for name, question in {"violated": PROBLEM_ARGUMENTS, "holds": ["rst", "--sends", "2"]}.items():
             there, here = tmp_path / f"{name}-there.json", tmp_path / f"{name}-here.json"
             out = tmp_path / name
-            asked = precede("explore", *question, "--out", str(out), "--master", url, "--memory", "512M",
+            asked = run_precede("explore", *question, "--out", str(out), "--master", url, "--memory", "512M",
                             "--json", str(there))  # fmt: skip
             assert asked.stderr == ""
-            precede("check", *question, "--engine", "states", "--json", str(here))
+            run_precede("check", *question, "--engine", "states", "--json", str(here))
             answers[name] = [json.loads(file.read_text()) for file in (there, here)]
-        counted = precede("query", str(tmp_path / "holds"), "SELECT count(*) AS n FROM states", "--master", url,
+        counted = run_precede("query", str(tmp_path / "holds"), "SELECT count(*) AS n FROM states", "--master", url,
                           "--memory", "512M", "--csv", "-")  # fmt: skip
     for name, (spark, states) in answers.items():
         assert spark["verdict"] == name
-        assert {key: spark[key] for key in ALIKE} == {key: states[key] for key in ALIKE}
+        assert {key: spark[key] for key in COMPARED_FIELDS} == {key: states[key] for key in COMPARED_FIELDS}
     assert counted.stdout == f"n\n{answers['holds'][1]['distinct_states']}\n"
 
 
-def test_workers_that_do_not_see_the_folder_give_one_line(tmp_path: Path) -> None:
+def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path) -> None:
     """Also in a study and an audit; afterwards the folder of the exploration is as good as before."""
     out = tmp_path / "seen" / "out"
     out.parent.mkdir()
     if not can_shadow(out.parent):
         pytest.skip("this machine lets nobody mount")
-    with cluster(tmp_path, workers=1, before=shadowed(out.parent)) as url:
+    with cluster(tmp_path, workers=1, before=shadow_prefix(out.parent)) as url:
         for *command, name in (
-            ["explore", *QUESTION, "out"],
+            ["explore", *PROBLEM_ARGUMENTS, "out"],
             ["study", "gk", "--scale", "0.001", "--seeds", "1", "study"],
             ["audit", str(Path(__file__).parent / "data" / "logs" / "send-per-dest.ndjson"), "audit"],
         ):
-            asked = precede(*command, "--out", str(out.with_name(name)), "--master", url, "--memory", "512M")
+            asked = run_precede(*command, "--out", str(out.with_name(name)), "--master", url, "--memory", "512M")
             (line,) = asked.stderr.splitlines()
             assert asked.returncode == 153 and "every worker needs to see this folder" in line
-    assert [mark.states for mark in level_marks(out)] == [1]
-    assert precede("explore", *QUESTION, "--out", str(out), "--master", "local[1]").returncode == 12
+    assert [mark.states for mark in read_level_records(out)] == [1]
+    assert run_precede("explore", *PROBLEM_ARGUMENTS, "--out", str(out), "--master", "local[1]").returncode == 12
 
 
-def test_workers_with_too_little_memory_are_told(tmp_path: Path) -> None:
+def test_too_little_worker_memory_is_reported(tmp_path: Path) -> None:
     """The job waits for a worker that can take it; Ctrl-C ends that, and leaves the folder in order."""
-    command = [sys.executable, "-m", "precede.checker.cli", "explore", *QUESTION, "--out", str(tmp_path / "out")]
+    command = [
+        sys.executable,
+        "-m",
+        "precede.checker.cli",
+        "explore",
+        *PROBLEM_ARGUMENTS,
+        "--out",
+        str(tmp_path / "out"),
+    ]
     with cluster(tmp_path, workers=1, memory="512m") as url:
         asked = subprocess.Popen(
             [*command, "--master", url, "--memory", "1G"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
@@ -71,4 +88,4 @@ def test_workers_with_too_little_memory_are_told(tmp_path: Path) -> None:
         out, _ = asked.communicate(timeout=600)
     assert told.startswith("precede: no worker of spark://127.0.0.1:") and "1024m of free memory (--memory)" in told
     assert asked.returncode == 3 and "incomplete: interrupted" in out
-    assert [mark.states for mark in level_marks(tmp_path / "out")] == [1]
+    assert [mark.states for mark in read_level_records(tmp_path / "out")] == [1]

@@ -14,10 +14,10 @@ import pytest
 
 from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem, UsageError
-from precede.checker.pipeline.explore.folder import Folder, level_marks, read_question
-from precede.checker.pipeline.explore.levels import complete_levels, has_lost
-from precede.checker.pipeline.places import place_of
-from precede.checker.pipeline.workers import in_one_line
+from precede.checker.pipeline.explore.folder import ExplorationFolder, read_level_records, read_problem
+from precede.checker.pipeline.explore.levels import has_lost_states, verify_levels
+from precede.checker.pipeline.places import parse_storage_path
+from precede.checker.pipeline.workers import summarise_spark_error
 
 STORED = Path(__file__).parent / "data" / "explorations"
 
@@ -43,14 +43,14 @@ def test_object_stores_are_refused_in_one_line(command: str, tmp_path: Path, mon
     assert not list(tmp_path.iterdir())
 
 
-def test_a_place_is_a_path_or_a_uri() -> None:
+def test_a_location_is_a_path_or_a_uri() -> None:
     for text in ("/a b/c", "file:/a b/c", "file:///a b/c", "FILE://localhost/a b/c"):
-        assert place_of(text, "--out") == Path("/a b/c")
-    assert place_of("run:1", "--out") == Path("run:1")
-    assert str(place_of("HDFS://127.0.0.1:9//a b/", "--out") / "c") == "hdfs://127.0.0.1:9/a b/c"
-    assert str(place_of("hdfs:/a", "--out")) == "hdfs:///a"
+        assert parse_storage_path(text, "--out") == Path("/a b/c")
+    assert parse_storage_path("run:1", "--out") == Path("run:1")
+    assert str(parse_storage_path("HDFS://127.0.0.1:9//a b/", "--out") / "c") == "hdfs://127.0.0.1:9/a b/c"
+    assert str(parse_storage_path("hdfs:/a", "--out")) == "hdfs:///a"
     with pytest.raises(UsageError, match="write hdfs://HOST:PORT/PATH"):
-        place_of("hdfs:///a/../b", "--out")
+        parse_storage_path("hdfs:///a/../b", "--out")
 
 
 def test_hdfs_without_its_client_says_what_to_install(monkeypatch, capsys) -> None:
@@ -60,9 +60,9 @@ def test_hdfs_without_its_client_says_what_to_install(monkeypatch, capsys) -> No
 
 
 def test_a_second_writer_is_refused_and_leaves_the_files_of_the_first(tmp_path: Path) -> None:
-    first = Folder(tmp_path)
+    first = ExplorationFolder(tmp_path)
     first.open({})
-    unfinished = first.writing("states")
+    unfinished = first.make_staging_dir("states")
     assert run(["explore", "null", "--out", str(tmp_path)]) == 153
     assert unfinished.is_dir()
     first.close()
@@ -91,47 +91,47 @@ def test_a_second_writer_is_refused_and_leaves_the_files_of_the_first(tmp_path: 
     ],
 )
 def test_a_failure_of_workers_is_one_clear_line(told: str, said: str) -> None:
-    assert in_one_line(RuntimeError(told)).startswith(said)
+    assert summarise_spark_error(RuntimeError(told)).startswith(said)
 
 
-def change(file: Path, **values: Any) -> None:
+def update_json(file: Path, **values: Any) -> None:
     file.write_text(json.dumps(json.loads(file.read_text()) | values))
 
 
-def test_the_maker_of_a_folder_is_no_part_of_the_question(stopped: Path) -> None:
-    question = {name: value for name, value in read_question(stopped).items() if name not in ("format", "version")}
+def test_the_tool_and_digest_of_a_folder_are_not_part_of_its_problem(stopped: Path) -> None:
+    question = {name: value for name, value in read_problem(stopped).items() if name not in ("format", "version")}
     for digest in ("1234", "5678"):
-        folder = Folder(stopped)
+        folder = ExplorationFolder(stopped)
         assert len(folder.open(question | {"digest": digest})) == 3
         folder.close()
     with pytest.raises(UsageError, match="to_the_end is false there, true here"):
-        Folder(stopped).open(question | {"to_the_end": True})
+        ExplorationFolder(stopped).open(question | {"to_the_end": True})
 
 
 @pytest.mark.parametrize(
-    ("file", "read"), [("exploration.json", read_question), ("levels/00001.json", level_marks)]
+    ("file", "read"), [("exploration.json", read_problem), ("levels/00001.json", read_level_records)]
 )  # fmt: skip
-def test_a_folder_of_a_later_format_is_named_as_that(stopped: Path, file: str, read: Callable[[Path], Any]) -> None:
-    change(stopped / file, version=2, tool="precede 9.1")
+def test_a_folder_of_a_newer_format_is_reported_as_such(stopped: Path, file: str, read: Callable[[Path], Any]) -> None:
+    update_json(stopped / file, version=2, tool="precede 9.1")
     with pytest.raises(EnvironmentProblem, match=r'written by "precede 9\.1", whose folders precede .* does not read'):
         read(stopped)
-    change(stopped / file, format="another")
+    update_json(stopped / file, format="another")
     with pytest.raises(EnvironmentProblem, match="not a file that `precede explore` wrote"):
         read(stopped)
 
 
 def test_levels_that_an_earlier_version_wrote_whole_are_kept(stopped: Path) -> None:
-    folder, marks = Folder(stopped), level_marks(stopped)
+    folder, marks = ExplorationFolder(stopped), read_level_records(stopped)
     assert [mark.written for mark in marks] == [None] * 3
-    assert [mark.states for mark in complete_levels(folder, marks, graded=True)] == [1, 2, 5]
-    assert [mark.written for mark in level_marks(stopped)] == [1, 2, 5]
+    assert [mark.states for mark in verify_levels(folder, marks, graded=True)] == [1, 2, 5]
+    assert [mark.written for mark in read_level_records(stopped)] == [1, 2, 5]
 
 
 def test_only_the_levels_before_lost_states_are_kept(tmp_path: Path) -> None:
     out = shutil.copytree(STORED / "lost-states", tmp_path / "out")
-    lost = level_marks(out)[1]
+    lost = read_level_records(out)[1]
     assert (lost.states, lost.transitions) == (0, 9)
-    assert all(has_lost(out / "states" / "level=1", lost, graded) for graded in (True, False, None))
-    assert len(complete_levels(Folder(out), level_marks(out), graded=False)) == 1
+    assert all(has_lost_states(out / "states" / "level=1", lost, graded) for graded in (True, False, None))
+    assert len(verify_levels(ExplorationFolder(out), read_level_records(out), graded=False)) == 1
     assert not (out / "steps" / "level=0").exists()
-    assert len(level_marks(out)) == 1
+    assert len(read_level_records(out)) == 1

@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING, Any
 import pyarrow.parquet as pq
 import pytest
 
-from compared_explorations import said
+from compared_explorations import comparable_fields
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.engine import explore
 from precede.checker.errors import EnvironmentProblem
 from precede.checker.loading import load_model
 from precede.checker.pipeline.explore import search, shuffle
-from precede.checker.pipeline.explore.folder import level_marks
+from precede.checker.pipeline.explore.folder import read_level_records
 from precede.checker.pipeline.explore.outcome import explore_on_spark
-from precede.checker.pipeline.explore.querying import computed, first_rows, open_views, whole_levels
-from precede.checker.pipeline.quick_sql.answers import quick_answer
+from precede.checker.pipeline.explore.querying import collect_table, first_rows, read_verified_levels, register_views
+from precede.checker.pipeline.quick_sql.answers import query_with_duckdb
 from precede.checker.result import Result
 
 if TYPE_CHECKING:
@@ -46,15 +46,15 @@ def in_memory(bounds: Bounds = BOUNDS, name: str = "CausalOrder") -> Result:
     return explore(ModelCalls(load_model("null"), bounds), bounds, (name,))
 
 
-def test_the_folder_is_the_driver_s_whatever_the_default_file_system(spark: SparkSession, tmp_path: Path) -> None:
+def test_the_output_path_is_local_whatever_the_default_file_system(spark: SparkSession, tmp_path: Path) -> None:
     result = on_spark(spark, tmp_path / "out", few=10)
     assert result.verdict == "violated" and result.properties[0].trace_length == 3
-    assert said(result) == said(in_memory())
-    open_views(spark, tmp_path / "out")
-    assert first_rows(computed(spark.sql("SELECT count(*) FROM states")), 1).rows == [[result.distinct_states]]
+    assert comparable_fields(result) == comparable_fields(in_memory())
+    register_views(spark, tmp_path / "out")
+    assert first_rows(collect_table(spark.sql("SELECT count(*) FROM states")), 1).rows == [[result.distinct_states]]
 
 
-def test_states_that_do_not_arrive_end_the_search_and_leave_no_trace(
+def test_states_written_elsewhere_stop_the_search_without_a_commit(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The task writes into another folder, as a worker does that has its own folder of that name."""
@@ -62,28 +62,28 @@ def test_states_that_do_not_arrive_end_the_search_and_leave_no_trace(
         changed.setattr(shuffle, "write_states", lambda states, file: pq.write_table(states, tmp_path / file.name))
         with pytest.raises(EnvironmentProblem, match="of the 9 states that Spark's workers wrote, 0 are there: every"):
             on_spark(None, tmp_path / "out")
-    assert [mark.states for mark in level_marks(tmp_path / "out")] == [1]
-    assert said(on_spark(None, tmp_path / "out")) == said(in_memory())
+    assert [mark.states for mark in read_level_records(tmp_path / "out")] == [1]
+    assert comparable_fields(on_spark(None, tmp_path / "out")) == comparable_fields(in_memory())
 
 
 def test_a_level_whose_states_an_earlier_version_lost_is_done_again(tmp_path: Path) -> None:
     out = shutil.copytree(STORED / "lost-states", tmp_path / "out")
-    assert [mark.states for mark in level_marks(out)] == [1, 0]
+    assert [mark.states for mark in read_level_records(out)] == [1, 0]
     with pytest.raises(EnvironmentProblem, match="states are missing"):
-        whole_levels(out)
+        read_verified_levels(out)
     result = on_spark(None, out)
-    assert said(result) == said(in_memory())
+    assert comparable_fields(result) == comparable_fields(in_memory())
     assert any("states of level 1 were lost" in note for note in result.notes)
     assert not any("were lost" in note for note in on_spark(None, out).notes)
 
 
-def test_an_exploration_that_an_earlier_version_stopped_goes_on(tmp_path: Path) -> None:
+def test_an_exploration_stopped_by_an_earlier_version_resumes(tmp_path: Path) -> None:
     out = shutil.copytree(STORED / "stopped", tmp_path / "out")
-    assert quick_answer(out, "SELECT count(*) AS n FROM states", 1, 2**30).to_pylist() == [{"n": 8}]
+    assert query_with_duckdb(out, "SELECT count(*) AS n FROM states", 1, 2**30).to_pylist() == [{"n": 8}]
     bounds = Bounds(processes=2, sends=2, dests="unicast")
     result = on_spark(None, out, bounds=bounds, name="Integrity")
     assert "resumed at level 2; the seconds are those since then" in result.notes
-    assert said(result) == said(in_memory(bounds=bounds, name="Integrity"))
+    assert comparable_fields(result) == comparable_fields(in_memory(bounds=bounds, name="Integrity"))
 
 
 def test_a_level_that_an_earlier_version_wrote_in_part_is_done_again(tmp_path: Path) -> None:
@@ -93,25 +93,25 @@ def test_a_level_that_an_earlier_version_wrote_in_part_is_done_again(tmp_path: P
     lose_half(out, 2)
     result = on_spark(None, out, bounds=bounds, name="Integrity")
     assert any("states of level 2 were lost" in note for note in result.notes)
-    assert said(result) == said(in_memory(bounds=bounds, name="Integrity"))
+    assert comparable_fields(result) == comparable_fields(in_memory(bounds=bounds, name="Integrity"))
 
 
-def test_states_that_were_there_and_are_missing_are_told(tmp_path: Path) -> None:
+def test_deleted_state_files_are_reported(tmp_path: Path) -> None:
     bounds, out = Bounds(processes=2, sends=1, dests="unicast"), tmp_path / "out"
     on_spark(None, out, bounds=bounds)
     for file in (out / "states" / "level=1").glob("*.parquet"):
         file.unlink()
-    for ask in (lambda: on_spark(None, out, bounds=bounds), lambda: whole_levels(out)):
+    for ask in (lambda: on_spark(None, out, bounds=bounds), lambda: read_verified_levels(out)):
         with pytest.raises(EnvironmentProblem, match=r"level=1: (0 of 2 states are there|states are missing)"):
             ask()
 
 
-def test_a_question_whose_states_a_worker_does_not_find_is_one_line(spark: SparkSession, tmp_path: Path) -> None:
+def test_a_query_on_missing_state_files_gives_a_one_line_error(spark: SparkSession, tmp_path: Path) -> None:
     out = shutil.copytree(STORED / "stopped", tmp_path / "out")
-    open_views(spark, out)
+    register_views(spark, out)
     shutil.rmtree(out / "states" / "level=2")
     with pytest.raises(EnvironmentProblem, match=f"^a worker cannot read {out}: every worker needs to see this folder"):
-        first_rows(computed(spark.sql("SELECT sum(ways) FROM states")), 1)
+        first_rows(collect_table(spark.sql("SELECT sum(ways) FROM states")), 1)
 
 
 def test_workers_of_another_version_are_refused(

@@ -14,10 +14,11 @@ from compared_explorations import on_spark
 from precede import QueryResult
 from precede.checker.bounds import Bounds
 from precede.checker.errors import EnvironmentProblem, UsageError
-from precede.checker.pipeline.explore.querying import Answer, ask_sql, cell, computed, first_rows, open_views
-from precede.checker.pipeline.quick_sql.answers import quick_answer
+from precede.checker.pipeline.explore.querying import QueryResult as Answer
+from precede.checker.pipeline.explore.querying import collect_table, first_rows, format_cell, register_views, run_query
+from precede.checker.pipeline.quick_sql.answers import query_with_duckdb
 from precede.models.catalog import CATALOG
-from sql_queries import QUICK, drawn, summary
+from sql_queries import DUCKDB_QUERIES, random_query, summary
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -34,38 +35,41 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="module")
 def asked(spark: SparkSession, folder: Path) -> SparkSession:
     """The session with the views of those tables."""
-    open_views(spark, folder)
+    register_views(spark, folder)
     return spark
 
 
-def answer(folder: Path, sql: str) -> list[list[Any]]:
-    return first_rows(quick_answer(folder, sql, None, 2**30), 1000).rows
+def query_rows(folder: Path, sql: str) -> list[list[Any]]:
+    return first_rows(query_with_duckdb(folder, sql, None, 2**30), 1000).rows
 
 
 @pytest.mark.sweep
-def test_written_and_random_queries_have_the_same_answers_without_spark(asked: SparkSession, folder: Path) -> None:
+def test_fixed_and_random_queries_give_the_same_results_without_spark(asked: SparkSession, folder: Path) -> None:
     dice = random.Random(1)
-    answers = {sql: quick_answer(folder, sql, None, 2**30) for sql in [*QUICK, *(drawn(dice) for _ in range(400))]}
+    answers = {
+        sql: query_with_duckdb(folder, sql, None, 2**30)
+        for sql in [*DUCKDB_QUERIES, *(random_query(dice) for _ in range(400))]
+    }
     quick = {sql: summary(sql, found) for sql, found in answers.items() if found is not None}
     assert len(quick) > 200
-    assert [sql for sql, found in quick.items() if found != summary(sql, computed(ask_sql(asked, sql)))] == []
+    assert [sql for sql, found in quick.items() if found != summary(sql, collect_table(run_query(asked, sql)))] == []
 
 
 def test_levels_add_up_to_the_search(folder: Path) -> None:
-    assert answer(folder, "SELECT sum(states), sum(transitions), max(level) - 1 FROM levels") == [[484, 801, 6]]
-    assert answer(folder, "SELECT count(*), sum(ways) FROM states") == [[484, 801]]
+    assert query_rows(folder, "SELECT sum(states), sum(transitions), max(level) - 1 FROM levels") == [[484, 801, 6]]
+    assert query_rows(folder, "SELECT count(*), sum(ways) FROM states") == [[484, 801]]
 
 
 def test_local_objects_are_those_that_states_refer_to(folder: Path) -> None:
-    assert answer(folder, "SELECT count(*) FROM locals") == [[219]]
-    assert answer(folder, "SELECT count(*) FROM packets") == [[96]]
+    assert query_rows(folder, "SELECT count(*) FROM locals") == [[219]]
+    assert query_rows(folder, "SELECT count(*) FROM packets") == [[96]]
     transit = "SELECT explode(packets) AS packet FROM states"
-    assert answer(folder, f"SELECT count(*) FROM ({transit}) LEFT ANTI JOIN packets USING (packet)") == [[0]]
+    assert query_rows(folder, f"SELECT count(*) FROM ({transit}) LEFT ANTI JOIN packets USING (packet)") == [[0]]
 
 
 def test_waits_are_steps_without_a_next_state(folder: Path) -> None:
     sql = "SELECT outcome, count(next), count(*) FROM steps WHERE event = 'receive' GROUP BY outcome ORDER BY outcome"
-    waits = answer(folder, sql)
+    waits = query_rows(folder, sql)
     assert [(outcome, reached == (total if outcome == "step" else 0)) for outcome, reached, total in waits] == [
         ("step", True), ("waits", True),
     ]  # fmt: skip
@@ -73,8 +77,8 @@ def test_waits_are_steps_without_a_next_state(folder: Path) -> None:
 
 def test_ks_stores_just_what_is_required(folder: Path) -> None:
     differ = "SELECT count(*) FROM locals JOIN model_states USING (model_state) WHERE facts <> required"
-    assert answer(folder, differ) == [[0]]
-    assert answer(folder, "SELECT max(required) > 0 AS some_facts FROM locals") == [[True]]
+    assert query_rows(folder, differ) == [[0]]
+    assert query_rows(folder, "SELECT max(required) > 0 AS some_facts FROM locals") == [[True]]
 
 
 @pytest.mark.parametrize(
@@ -86,28 +90,28 @@ def test_ks_stores_just_what_is_required(folder: Path) -> None:
         "SELECT TRANSFORM(level) USING 'cat' FROM states", "EXPLAIN SELECT 1", "ADD JAR 'x.jar'",
     ],
 )  # fmt: skip
-def test_only_questions_are_answered(asked: SparkSession, sql: str) -> None:
+def test_only_read_only_queries_are_accepted(asked: SparkSession, sql: str) -> None:
     with pytest.raises(UsageError, match="only questions are answered"):
-        ask_sql(asked, sql)
+        run_query(asked, sql)
 
 
-def test_a_wrong_question_is_told_in_one_line(asked: SparkSession) -> None:
+def test_an_invalid_query_gives_a_one_line_error(asked: SparkSession) -> None:
     for sql in ("SELECT nothing FROM states", "SELEC 1", "SELECT * FROM nowhere"):
         with pytest.raises(UsageError) as caught:
-            ask_sql(asked, sql)
+            run_query(asked, sql)
         assert "\n" not in str(caught.value) and len(str(caught.value)) <= 500
     with pytest.raises(UsageError, match="DIVIDE_BY_ZERO"):
-        first_rows(computed(ask_sql(asked, "SELECT 1/0")), 1)
+        first_rows(collect_table(run_query(asked, "SELECT 1/0")), 1)
 
 
-def test_rows_are_bounded_and_said_to_be(asked: SparkSession) -> None:
-    found = first_rows(computed(ask_sql(asked, "SELECT level, states FROM levels")), 3)
+def test_a_truncated_result_is_marked_incomplete(asked: SparkSession) -> None:
+    found = first_rows(collect_table(run_query(asked, "SELECT level, states FROM levels")), 3)
     assert found == Answer(["level", "states"], [[0, 1], [1, 9], [2, 66]], complete=False)
 
 
-def test_what_is_printed_is_escaped() -> None:
-    assert cell("a\x1b[31m\nb") == "a�[31m�b"
-    assert (cell(None), cell([1, 2]), cell(0.1)) == ("-", "[1,2]", "0.1")
+def test_printed_cells_are_escaped() -> None:
+    assert format_cell("a\x1b[31m\nb") == "a�[31m�b"
+    assert (format_cell(None), format_cell([1, 2]), format_cell(0.1)) == ("-", "[1,2]", "0.1")
     found = QueryResult(pa.table({"x": ["1", '"'], "y": [None, [1]]}), 2)
     assert found.as_csv() == 'x,y\n1,\n"""",[1]\n'
     assert [found.as_json()[name] for name in Answer._fields] == [["x", "y"], [["1", None], ['"', [1]]], True]
@@ -115,4 +119,4 @@ def test_what_is_printed_is_escaped() -> None:
 
 def test_a_folder_of_something_else_has_no_tables(spark: SparkSession, tmp_path: Path) -> None:
     with pytest.raises(EnvironmentProblem, match="no such exploration file"):
-        open_views(spark, tmp_path)
+        register_views(spark, tmp_path)

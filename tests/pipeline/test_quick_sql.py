@@ -15,18 +15,18 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.pipeline import session
 from precede.checker.pipeline.explore.querying import VIEWS
-from precede.checker.pipeline.quick_sql.answers import TYPES, quick_answer
-from precede.checker.pipeline.quick_sql.selects import Relation, translated
+from precede.checker.pipeline.quick_sql.answers import DUCKDB_TYPES, query_with_duckdb
+from precede.checker.pipeline.quick_sql.selects import Relation, translate_query
 from precede.checker.pipeline.quick_sql.terms import INT, NeedsSpark, Term
-from sql_queries import QUICK, summary
+from sql_queries import DUCKDB_QUERIES, summary
 
-KS = Path(__file__).parent / "data" / "explorations" / "ks"
-ANSWERS = json.loads(KS.with_name("ks-answers.json").read_text())
+KS_FOLDER = Path(__file__).parent / "data" / "explorations" / "ks"
+SPARK_RESULTS = json.loads(KS_FOLDER.with_name("ks-answers.json").read_text())
 
 
-@pytest.mark.parametrize("sql", QUICK, ids=range(len(QUICK)))
+@pytest.mark.parametrize("sql", DUCKDB_QUERIES, ids=range(len(DUCKDB_QUERIES)))
 def test_names_types_and_rows_are_those_of_spark(sql: str) -> None:
-    assert summary(sql, quick_answer(KS, sql, None, 2**30)) == ANSWERS[sql]
+    assert summary(sql, query_with_duckdb(KS_FOLDER, sql, None, 2**30)) == SPARK_RESULTS[sql]
 
 
 @pytest.mark.parametrize(
@@ -46,27 +46,29 @@ def test_names_types_and_rows_are_those_of_spark(sql: str) -> None:
     ids=lambda sql: sql[:50],
 )  # fmt: skip
 def test_commands_mistakes_and_differences_of_dialect_are_left_to_spark(sql: str) -> None:
-    assert quick_answer(KS, sql, None, 2**30) is None
+    assert query_with_duckdb(KS_FOLDER, sql, None, 2**30) is None
 
 
 @pytest.mark.parametrize("rounds", [500, pytest.param(40_000, marks=pytest.mark.sweep)])
 def test_garbled_queries_are_translated_or_left_to_spark(rounds: int) -> None:
     tables = {
-        name: Relation("", [Term("", INT, "level"), *(Term("", TYPES[column.type], column.name) for column in columns)])
+        name: Relation(
+            "", [Term("", INT, "level"), *(Term("", DUCKDB_TYPES[column.type], column.name) for column in columns)]
+        )
         for name, columns in VIEWS.items()
     }
-    dice, queries = random.Random(1), [sql.replace("(", " ( ").replace(")", " ) ").split() for sql in QUICK]
+    dice, queries = random.Random(1), [sql.replace("(", " ( ").replace(")", " ) ").split() for sql in DUCKDB_QUERIES]
     for _ in range(rounds):
         words = list(dice.choice(queries))
         place = dice.randrange(len(words))
         words[place : place + dice.randrange(3)] = dice.sample(dice.choice(queries), dice.randrange(3))
         with suppress(NeedsSpark):
-            assert translated(" ".join(words), tables).columns
+            assert translate_query(" ".join(words), tables).columns
 
 
 def test_the_command_reads_only_committed_levels_and_starts_no_spark(tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.setattr(session, "spark_session", None)
-    out = shutil.copytree(KS, tmp_path / "level=9" / "Ann's")
+    out = shutil.copytree(KS_FOLDER, tmp_path / "level=9" / "Ann's")
     (out / "levels" / "00003.json").unlink()
     sql = "SELECT level, count(*) FROM states GROUP BY level ORDER BY level DESC"
     assert run(["query", str(out), sql, "--rows", "2", "--csv", "-", "--parquet", str(tmp_path / "all")]) == 0
@@ -80,4 +82,4 @@ def test_the_command_reads_only_committed_levels_and_starts_no_spark(tmp_path, m
 
 def test_whether_an_empty_array_contains_null_is_unknown() -> None:
     sql = "SELECT DISTINCT array_contains(transmitted, size(dests)) AS found FROM steps WHERE event = 'receive'"
-    assert quick_answer(KS, sql, None, 2**30).to_pylist() == [{"found": None}]
+    assert query_with_duckdb(KS_FOLDER, sql, None, 2**30).to_pylist() == [{"found": None}]

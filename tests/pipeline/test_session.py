@@ -15,11 +15,11 @@ from precede import query
 from precede.checker.cli import run
 from precede.checker.errors import EnvironmentProblem, UsageError
 from precede.checker.pipeline.session import resolve_master, spark_session
-from precede.checker.pipeline.workers import python_of_workers
+from precede.checker.pipeline.workers import choose_worker_python
 
 TESTS = Path(__file__).parents[1]
 TABLES = TESTS / "released" / "90b4871" / "explore"
-QUIET = """
+SESSION_SCRIPT = """
 import signal, sys
 from precede.checker.pipeline.session import spark_session
 before = signal.getsignal(signal.SIGINT)
@@ -38,12 +38,12 @@ assert signal.getsignal(signal.SIGINT) is before
 @pytest.mark.parametrize("java", ["stays", "dies"])
 def test_nothing_is_said_and_nothing_is_left_behind(java: str) -> None:
     """With a Java process that stays until the end, and with one that dies."""
-    done = subprocess.run([sys.executable, "-c", QUIET, java], capture_output=True, text=True, timeout=300)
+    done = subprocess.run([sys.executable, "-c", SESSION_SCRIPT, java], capture_output=True, text=True, timeout=300)
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
 
 
 @pytest.mark.parametrize("master", ["nowhere", "local[x]", "", "local-cluster[2,1]", "mesos://127.0.0.1:0"])
-def test_a_master_that_is_none_is_refused(master: str) -> None:
+def test_an_invalid_master_is_refused(master: str) -> None:
     with pytest.raises(UsageError, match="--master"), spark_session("tests", master):
         pass
 
@@ -53,7 +53,7 @@ def test_too_little_memory_is_refused() -> None:
         pass
 
 
-def test_a_start_that_fails_is_told_in_one_line() -> None:
+def test_a_failed_start_gives_a_one_line_error() -> None:
     wrong = {"spark.driver.extraJavaOptions": "-Xmx1k"}
     with (
         pytest.raises(EnvironmentProblem, match="Spark does not start") as caught,
@@ -65,16 +65,16 @@ def test_a_start_that_fails_is_told_in_one_line() -> None:
 
 def test_workers_run_the_python_that_the_user_names(tmp_path, monkeypatch) -> None:
     monkeypatch.delenv("PYSPARK_PYTHON", raising=False)
-    assert python_of_workers("yarn", None) == sys.executable
+    assert choose_worker_python("yarn", None) == sys.executable
     monkeypatch.setenv("PYSPARK_PYTHON", "./packed/bin/python")
-    assert python_of_workers("yarn", None) == "./packed/bin/python"
-    assert python_of_workers("yarn", "configured") == "configured"
+    assert choose_worker_python("yarn", None) == "./packed/bin/python"
+    assert choose_worker_python("yarn", "configured") == "configured"
     with pytest.warns(UserWarning, match="so local workers use"):
-        assert python_of_workers("local[2]", None) == sys.executable
+        assert choose_worker_python("local[2]", None) == sys.executable
     own = tmp_path / "python"
     own.write_text(f'#!/bin/sh\nexec "{sys.executable}" "$@"\n')
     own.chmod(0o755)
-    assert python_of_workers("local[2]", str(own)) == str(own)
+    assert choose_worker_python("local[2]", str(own)) == str(own)
 
 
 @pytest.mark.parametrize("variable", ["SPARK_REMOTE", "SPARK_CONNECT_MODE_ENABLED"])

@@ -13,17 +13,23 @@ from xml.etree import ElementTree
 import pytest
 
 from precede.checker.pipeline.study import plots
-from precede.checker.pipeline.study.answers import answers, judged_groups
-from precede.checker.pipeline.study.claims import CLAIMS, HOLDS, UNDECIDED, UNKNOWN, VIOLATED, judged
+from precede.checker.pipeline.study.answers import build_tables, claim_groups
+from precede.checker.pipeline.study.claims import CLAIMS, HOLDS, UNDECIDED, UNKNOWN, VIOLATED, evaluate_claims
 from precede.checker.pipeline.study.plots import draw_figures
-from precede.checker.pipeline.study.statistics import Rows, crossing, estimate, exponent, paired
-from precede.checker.pipeline.study.studies import FORMS, LOADS, SIZES, thresholds_of
+from precede.checker.pipeline.study.statistics import (
+    ResultRows,
+    estimate_mean,
+    estimate_paired,
+    find_crossing,
+    fit_exponent,
+)
+from precede.checker.pipeline.study.studies import LOADS, PRS_VARIANTS, SIZES, sa_thresholds
 
 NAMES = [claim.id for claim in CLAIMS]
 RESULTS = Path(plots.__file__).parent / "results"
 
 
-def row(algorithm: str, load: str, n: int, seed: int) -> dict[str, Any]:
+def paper_row(algorithm: str, load: str, n: int, seed: int) -> dict[str, Any]:
     """Figures as the paper has them, with a little noise that depends on the seed."""
     noise = 1 + 0.001 * (seed - 2)
     sends = 1.0 if load == "unicast" else n / 2
@@ -40,22 +46,24 @@ def row(algorithm: str, load: str, n: int, seed: int) -> dict[str, Any]:
     }  # fmt: skip
 
 
-def rows(**changes: Any) -> Rows:
+def paper_rows(**changes: Any) -> ResultRows:
     """All rows; `changes` multiply a figure of Jang's."""
-    found = [row(a, load, n, s) for a in ("rst", "prs", "jang") for load in LOADS for n in SIZES for s in (1, 2, 3)]
+    found = [
+        paper_row(a, load, n, s) for a in ("rst", "prs", "jang") for load in LOADS for n in SIZES for s in (1, 2, 3)
+    ]
     for r in found:
         for name, factor in changes.items():
             if r["algorithm"] == "jang":
                 r[name] = r[name] * (factor(r) if callable(factor) else factor)
-    return Rows(found)
+    return ResultRows(found)
 
 
-def verdicts(found: Rows) -> dict[str, str]:
-    return {j.claim: j.verdict for j in judged(found)}
+def verdicts(found: ResultRows) -> dict[str, str]:
+    return {j.claim: j.verdict for j in evaluate_claims(found)}
 
 
-def test_figures_as_the_paper_has_them_satisfy_every_claim() -> None:
-    assert verdicts(rows()) == dict.fromkeys(NAMES, HOLDS)
+def test_measurements_that_follow_the_paper_satisfy_every_claim() -> None:
+    assert verdicts(paper_rows()) == dict.fromkeys(NAMES, HOLDS)
 
 
 @pytest.mark.parametrize(
@@ -71,49 +79,49 @@ def test_figures_as_the_paper_has_them_satisfy_every_claim() -> None:
         ({"units": lambda r: r["processes"] / 60}, {"C-J-F2 (number)", "C-J-B3"}),
     ],
 )
-def test_a_figure_that_is_otherwise_fails_its_claim(changes: dict[str, Any], fail: set[str]) -> None:
-    found = verdicts(rows(**changes))
+def test_a_deviating_measurement_refutes_its_claim(changes: dict[str, Any], fail: set[str]) -> None:
+    found = verdicts(paper_rows(**changes))
     assert {name for name, verdict in found.items() if verdict == VIOLATED} >= fail
     assert found["C-J-F4"] == found["C-J-F6"] == HOLDS, "these are about PRS alone"
 
 
 def test_prs_that_is_always_cheaper_or_dearer_fails_its_claims() -> None:
     for factor in (0.5, 3.0):
-        found = rows()
+        found = paper_rows()
         for r in found.rows:
             if r["algorithm"] == "prs":
                 r["units"], r["bytes"] = r["units"] * factor, r["bytes"] * factor
         assert verdicts(found)["C-J-F4"] == verdicts(found)["C-J-F6"] == VIOLATED
 
 
-def test_an_interval_over_the_limit_is_undecided_and_no_points_are_no_data() -> None:
-    noisy = rows(bytes=lambda r: {1: 1.0, 2: 0.2, 3: 12.0}[r["seed"]])
+def test_a_wide_interval_is_undecided_and_missing_points_give_no_data() -> None:
+    noisy = paper_rows(bytes=lambda r: {1: 1.0, 2: 0.2, 3: 12.0}[r["seed"]])
     assert verdicts(noisy)["C-J-F5"] == UNDECIDED
-    assert set(verdicts(rows().where(algorithm="rst")).values()) == {UNKNOWN}
+    assert set(verdicts(paper_rows().where(algorithm="rst")).values()) == {UNKNOWN}
 
 
-def test_confidence_intervals_are_student_s() -> None:
-    e = estimate([1.0, 2.0, 3.0, 4.0, 5.0])
+def test_confidence_intervals_use_the_t_distribution() -> None:
+    e = estimate_mean([1.0, 2.0, 3.0, 4.0, 5.0])
     assert (e.mean, e.seeds) == (3.0, 5)
     assert e.high - e.mean == pytest.approx(2.776445 * (2.5**0.5) / 5**0.5, rel=1e-6)
-    assert estimate([7.0]).low == 7.0
+    assert estimate_mean([7.0]).low == 7.0
 
 
 def test_differences_are_paired_by_seed() -> None:
-    one = Rows([{"seed": s, "x": 10.0 * s} for s in (1, 2, 3)])
-    other = Rows([{"seed": s, "x": 10.0 * s - 1} for s in (3, 2, 1)])
-    assert paired(one, other, "x", lambda a, b: a - b) == estimate([1.0, 1.0, 1.0])
+    one = ResultRows([{"seed": s, "x": 10.0 * s} for s in (1, 2, 3)])
+    other = ResultRows([{"seed": s, "x": 10.0 * s - 1} for s in (3, 2, 1)])
+    assert estimate_paired(one, other, "x", lambda a, b: a - b) == estimate_mean([1.0, 1.0, 1.0])
 
 
 def test_exponents_and_crossings() -> None:
-    assert exponent([10, 20, 40], [3 * n**1.5 for n in (10, 20, 40)]) == pytest.approx(1.5)
-    assert crossing([10, 20, 30], [0.5, 0.9, 1.1]) == pytest.approx(25)
-    assert crossing([10, 20, 30], [1.5, 1.9, 2.1]) is None
+    assert fit_exponent([10, 20, 40], [3 * n**1.5 for n in (10, 20, 40)]) == pytest.approx(1.5)
+    assert find_crossing([10, 20, 30], [0.5, 0.9, 1.1]) == pytest.approx(25)
+    assert find_crossing([10, 20, 30], [1.5, 1.9, 2.1]) is None
 
 
 @pytest.mark.sweep
 def test_figures_are_drawn_with_their_data(tmp_path: Path) -> None:
-    paths = draw_figures("jang", rows(), tmp_path)
+    paths = draw_figures("jang", paper_rows(), tmp_path)
     assert {path.name for path in paths} == {f"figure-{k}.{e}" for k in (2, 3) for e in ("svg", "png", "csv")}
     text = "".join(t.text or "" for t in ElementTree.parse(tmp_path / "figure-2.svg").iter() if t.tag.endswith("text"))
     data = (tmp_path / "figure-3.csv").read_text().splitlines()
@@ -121,37 +129,37 @@ def test_figures_are_drawn_with_their_data(tmp_path: Path) -> None:
     assert len(data) == 1 + 2 * 3 * len(SIZES)
     assert "unicast,RST,10,400," in data[1]
     first = (tmp_path / "figure-2.svg").read_bytes()
-    draw_figures("jang", rows(), tmp_path)
+    draw_figures("jang", paper_rows(), tmp_path)
     assert (tmp_path / "figure-2.svg").read_bytes() == first, "the same data give the same file"
     assert text == "" or "dependents" in text
 
 
 def test_the_tables_have_a_row_for_each_size() -> None:
-    table = answers("jang", rows())[0]
+    table = build_tables("jang", paper_rows())[0]
     assert [r[0] for r in table.rows] == ["n", *map(str, SIZES)]
     assert table.rows[1][1] == "100.0 ± 0.2"
 
 
 @pytest.mark.sweep
-def test_every_form_of_prs_is_judged_against_the_same_rst_and_jang(tmp_path: Path) -> None:
-    found, forms = [], [" ".join(form) for form in FORMS]
-    for r in rows().rows:
+def test_every_form_of_prs_is_compared_with_the_same_rst_and_jang(tmp_path: Path) -> None:
+    found, forms = [], [" ".join(form) for form in PRS_VARIANTS]
+    for r in paper_rows().rows:
         for at, form in enumerate(forms if r["algorithm"] == "prs" else ["base"]):
             grown = 1 + at / 10
             found.append(r | {"group": form, "units": r["units"] * grown, "bytes": r["bytes"] * grown})
-    groups = judged_groups("prs", Rows(found))
+    groups = claim_groups("prs", ResultRows(found))
     assert sorted(groups) == sorted(forms)
     assert verdicts(groups[forms[0]]) == dict.fromkeys(NAMES, HOLDS)
     assert {name for name, verdict in verdicts(groups[forms[5]]).items() if verdict != HOLDS} == {"C-J-F4", "C-J-F6"}
-    table = answers("prs", Rows(found))[1]
+    table = build_tables("prs", ResultRows(found))[1]
     assert [r[0] for r in table.rows] == ["form", *sorted(forms)]
-    assert {path.name for path in draw_figures("prs", Rows(found), tmp_path)} == {
+    assert {path.name for path in draw_figures("prs", ResultRows(found), tmp_path)} == {
         "prs-forms.svg", "prs-forms.png", "prs-forms.csv",
     }  # fmt: skip
 
 
 def test_thresholds() -> None:
-    assert thresholds_of(4) == {"n+1": (5,), "2n": (8,), "n^2/2": (8,), "n^2": (16,), "mixed": (5, 16, 5, 16)}
+    assert sa_thresholds(4) == {"n+1": (5,), "2n": (8,), "n^2/2": (8,), "n^2": (16,), "mixed": (5, 16, 5, 16)}
 
 
 @pytest.mark.parametrize("path", sorted(RESULTS.glob("*.csv")), ids=lambda path: path.stem)

@@ -12,16 +12,16 @@ from precede.checker.formats import SIMULATION, STUDY_CLAIMS, THROUGHPUT
 from precede.checker.pipeline.study import job
 from precede.checker.pipeline.study.keeping import open_study
 from precede.checker.pipeline.study.points import Point, run_point
-from precede.checker.pipeline.study.studies import Settings
-from precede.checker.pipeline.study.tables import COLUMNS, folder, write_point
+from precede.checker.pipeline.study.studies import StudySettings
+from precede.checker.pipeline.study.tables import COLUMNS, points_folder, write_point
 
 
 @pytest.fixture(scope="module")
 def begun(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A study of which a few points are finished."""
     out = tmp_path_factory.mktemp("studies") / "jang"
-    points = open_study(out, Settings("jang", 0.0002, 1))
-    folder(out).mkdir()
+    points = open_study(out, StudySettings("jang", 0.0002, 1))
+    points_folder(out).mkdir()
     for point in points:
         if point.group == "base" and point.algorithm == "rst" and point.workload.processes == 10:
             write_point(out, run_point(point))
@@ -42,13 +42,13 @@ def test_the_json_has_the_fields_of_its_format(begun: Path, capsys: pytest.Captu
     assert document["missing"] == 283
 
 
-def test_plots_are_drawn_from_what_there_is(begun: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_plots_are_drawn_from_the_finished_points(begun: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["study", "plots", str(begun)]) == 3
     assert (begun / "figures" / "figure-2.svg").read_text().startswith("<?xml")
     assert "figure-3.csv" in capsys.readouterr().out
 
 
-def test_the_base_of_a_study_is_shown_by_itself(
+def test_base_only_runs_just_the_base_group(
     begun: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asked: list[Point] = []
@@ -102,7 +102,7 @@ def test_columns_are_listed(capsys: pytest.CaptureFixture[str]) -> None:
         (["sa", "--out", "x", "--base-only"], 2, "No such option"),
     ],
 )
-def test_what_cannot_be_done_is_one_line(
+def test_invalid_arguments_give_an_error_and_write_nothing(
     arguments: list[str], code: int, text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:  # fmt: skip
@@ -112,7 +112,7 @@ def test_what_cannot_be_done_is_one_line(
     assert not list(tmp_path.iterdir()), "nothing is left"
 
 
-def test_another_study_is_not_mixed_in(begun: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_folder_of_another_study_is_refused(begun: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["study", "sa", "--out", str(begun)]) == 2
     assert "holds study jang, scale 0.0002" in capsys.readouterr().err
     (tmp_path / "something").write_text("else")

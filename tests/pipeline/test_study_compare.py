@@ -13,10 +13,10 @@ from precede.checker.cli import run
 from precede.checker.formats import STUDY_COMPARISON
 from precede.checker.pipeline.study.compare import figure, kernel_run, plan
 from precede.checker.pipeline.study.compare.candidates import load_candidates
-from precede.checker.pipeline.study.compare.remaining import Remaining, Size
+from precede.checker.pipeline.study.compare.remaining import ProgressEstimator, RunSize
 from precede.checker.pipeline.study.workload import Workload
 
-MINE = """
+USER_MODELS = """
 from precede.models import Model, Packet, Step
 class Mine(Model):
     def start(self, me, processes):
@@ -35,11 +35,11 @@ class Stopped(Mine):
     def receive(self, state, packet):
         raise KeyboardInterrupt
 """
-SAME = ("bytes", "packets", "latency", "latency_99", "memory")
-DRAW = figure.figure_of
+COMPARED_METRICS = ("bytes", "packets", "latency", "latency_99", "memory")
+REAL_FIGURE_OF = figure.figure_of
 
 
-def measured(name, engine="model", **load):
+def measure_model(name, engine="model", **load):
     return plan.measure(
         plan.Task(name, load_candidates([name])[name], Workload(4, warmup=8, measured=16, **load), engine)
     )
@@ -50,34 +50,34 @@ def compare(tmp_path, monkeypatch, capsys):
     """Runs the command on a small load, without drawing: its exit code, output and error output."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(figure, "figure_of", lambda points, caption: {})
-    Path("mine.py").write_text(MINE)
+    Path("mine.py").write_text(USER_MODELS)
     small = ["study", "compare", "--processes", "3", "--seeds", "2", "--warmup", "5", "--measured", "20"]
     return lambda words: (run([*small, *words.split()]), *capsys.readouterr())
 
 
-@pytest.mark.parametrize("name", kernel_run.KERNEL_OF)
+@pytest.mark.parametrize("name", kernel_run.KERNEL_BY_MODEL)
 def test_a_kernel_gives_the_figures_of_its_model(name):
     load = {"delay": 0.3} | ({"channel": "fifo", "dependence": 0.5} if name == "gk" else {})
-    model, kernel = measured(name, **load), measured(name, "kernel", **load)
-    assert [kernel[x] for x in SAME] == pytest.approx([model[x] for x in SAME])
+    model, kernel = measure_model(name, **load), measure_model(name, "kernel", **load)
+    assert [kernel[x] for x in COMPARED_METRICS] == pytest.approx([model[x] for x in COMPARED_METRICS])
 
 
 def test_rst_has_the_same_figures_when_its_matrices_are_not_computed(monkeypatch):
     monkeypatch.setattr(kernel_run, "MOST_MATRICES", 0)
-    model, derived = measured("rst", delay=0.3), measured("rst", "kernel", delay=0.3)
-    assert [derived[x] for x in SAME] == pytest.approx([model[x] for x in SAME])
+    model, derived = measure_model("rst", delay=0.3), measure_model("rst", "kernel", delay=0.3)
+    assert [derived[x] for x in COMPARED_METRICS] == pytest.approx([model[x] for x in COMPARED_METRICS])
     assert derived["processor_seconds"] is None
 
 
 def test_acknowledgements_and_the_wait_at_the_sender_count():
     """A round trip takes 0.2 s, so message k (from 0) waits k intervals at its sender. 8 to 23 are measured."""
-    found = measured("mattern-fuenfrocken", load="unicast", delay_shape="constant", interval_shape="constant")
+    found = measure_model("mattern-fuenfrocken", load="unicast", delay_shape="constant", interval_shape="constant")
     assert (found["packets"], found["latency"]) == pytest.approx((2, 0.1 + 15.5 * 0.1))
     assert found["growth"] == pytest.approx(20.5 / 12.5)
 
 
 def test_a_model_of_the_user_gets_a_table_a_figure_and_progress_in_a_pipe(compare, monkeypatch):
-    monkeypatch.setattr(figure, "figure_of", DRAW)
+    monkeypatch.setattr(figure, "figure_of", REAL_FIGURE_OF)
     code, out, err = compare("mine.py:Mine rst --delay-shape constant --header 28 --json runs.json")
     assert code == 0 and err.startswith("run 1 of 4") and "each number in a packet counts as 4 bytes" in out
     rows = csv.DictReader(Path("comparison/table.csv").read_text().splitlines())
@@ -113,15 +113,15 @@ def test_only_missing_and_damaged_runs_are_repeated(compare):
         ("ks --out mine.py", 153, "cannot be written"),
     ],
 )
-def test_what_goes_wrong_is_said(compare, words, code, said):
+def test_violations_and_errors_are_reported(compare, words, code, said):
     found, out, err = compare(words)
     assert found == code and said in out + err
 
 
 def test_the_remaining_time_is_scaled_from_the_runs_so_far():
     now, said = [0.0], []
-    remaining = Remaining([Size("a", 10, 1, 100), Size("a", 20, 1, 200)], said.append, lambda: now[0])
+    remaining = ProgressEstimator([RunSize("a", 10, 1, 100), RunSize("a", 20, 1, 200)], said.append, lambda: now[0])
     remaining.begin("first", "a")
     now[0] = 5.0
-    remaining.tell(0.5)
+    remaining.update(0.5)
     assert said == ["first (a)", "first, about 45 s left (a)"]

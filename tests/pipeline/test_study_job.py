@@ -20,9 +20,9 @@ from precede.checker.errors import EnvironmentProblem
 from precede.checker.pipeline.session import spark_session
 from precede.checker.pipeline.study import job
 from precede.checker.pipeline.study.job import run_points
-from precede.checker.pipeline.study.points import Point, point_of, run_point, with_seeds
-from precede.checker.pipeline.study.studies import STUDIES, Settings
-from precede.checker.pipeline.study.tables import RESULTS, finished, folder, read_points, write_point
+from precede.checker.pipeline.study.points import Point, point_from_dict, run_point, with_seeds
+from precede.checker.pipeline.study.studies import STUDIES, StudySettings
+from precede.checker.pipeline.study.tables import RESULTS, finished_keys, points_folder, read_points, write_point
 from precede.checker.pipeline.study.workload import Workload
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ POINTS = [
 KEYS = [point.key for point in POINTS]
 
 
-def rows(out: Path) -> list[dict[str, object]]:
+def stable_rows(out: Path) -> list[dict[str, object]]:
     """Return the stored rows without the timings, which differ from run to run."""
     return [
         {k: v for k, v in row.items() if k not in ("kernel_seconds", "drawing_seconds")}
@@ -48,7 +48,7 @@ def rows(out: Path) -> list[dict[str, object]]:
 def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The points, run here one after the other."""
     out = tmp_path_factory.mktemp("whole")
-    folder(out).mkdir()
+    points_folder(out).mkdir()
     for point in POINTS:
         write_point(out, run_point(point))
     return out
@@ -58,16 +58,16 @@ def test_points_run_on_spark_and_only_those_that_are_missing(whole: Path, tmp_pa
     seen: list[tuple[int, int]] = []
     ran = run_points(POINTS, tmp_path, session=spark, report=lambda done, every, _: seen.append((done, every)))
     assert ran == len(POINTS)
-    assert rows(tmp_path) == rows(whole)
+    assert stable_rows(tmp_path) == stable_rows(whole)
     assert seen[-1] == (len(POINTS), len(POINTS))
-    lost = folder(tmp_path) / f"{KEYS[2]}.parquet"
-    times = {path: path.stat().st_mtime_ns for path in folder(tmp_path).iterdir()}
+    lost = points_folder(tmp_path) / f"{KEYS[2]}.parquet"
+    times = {path: path.stat().st_mtime_ns for path in points_folder(tmp_path).iterdir()}
     lost.unlink()
-    (folder(tmp_path) / ".half-written").write_bytes(b"PAR1")
+    (points_folder(tmp_path) / ".half-written").write_bytes(b"PAR1")
     assert run_points(POINTS, tmp_path, session=spark) == 1
-    assert rows(tmp_path) == rows(whole)
-    assert {p for p in folder(tmp_path).iterdir() if times.get(p) != p.stat().st_mtime_ns} == {lost}
-    table = spark.read.parquet(folder(tmp_path).as_uri())
+    assert stable_rows(tmp_path) == stable_rows(whole)
+    assert {p for p in points_folder(tmp_path).iterdir() if times.get(p) != p.stat().st_mtime_ns} == {lost}
+    table = spark.read.parquet(points_folder(tmp_path).as_uri())
     assert table.count() == len(POINTS)
     assert table.columns == RESULTS.names
     assert run_points(POINTS, tmp_path) == 0, "nothing is missing, so Spark is not started"
@@ -80,73 +80,73 @@ def test_a_group_is_finished_before_the_next_and_the_heavy_points_go_first(
     asked: list[Point] = []
     monkeypatch.setattr(job, "spark_session", lambda *given: nullcontext())
     monkeypatch.setattr(job, "_run", lambda session, missing, *rest: asked.extend(missing))
-    points = Settings(name, 0.001, 2).points()
+    points = StudySettings(name, 0.001, 2).points()
     assert run_points(points, tmp_path) == len(points) == len(asked)
     groups = [group for group, _ in groupby(asked, key=lambda point: point.group)]
     assert groups[0] == first and len(groups) == len(set(groups)), "each group is one stretch"
-    in_first = [point.weight for point in asked if point.group == first]
+    in_first = [point.cost for point in asked if point.group == first]
     assert in_first == sorted(in_first, reverse=True)
 
 
 @pytest.mark.sweep
-def test_several_workers_give_the_same(whole: Path, tmp_path: Path) -> None:
+def test_several_workers_give_the_same_rows(whole: Path, tmp_path: Path) -> None:
     one_spark.end()
     with spark_session("test", "local-cluster[2,1,1024]", 2**30) as session:
         run_points(POINTS, tmp_path, session=session)
-    assert rows(tmp_path) == rows(whole)
+    assert stable_rows(tmp_path) == stable_rows(whole)
 
 
 @pytest.mark.sweep
-def test_a_failing_point_is_one_line_and_the_others_stay(whole: Path, tmp_path: Path) -> None:
+def test_a_failing_point_gives_one_error_line_and_keeps_the_others(whole: Path, tmp_path: Path) -> None:
     bad = Point("jang", "base", "sa", Workload(3, "unicast", warmup=0, measured=5))  # without a threshold
     with pytest.raises(EnvironmentProblem, match="stopped before the study was finished") as caught:
         run_points([POINTS[0], bad], tmp_path, master="local[1]", memory=2**30)
     assert "\n" not in str(caught.value)
-    assert finished(tmp_path) == {KEYS[0]}
+    assert finished_keys(tmp_path) == {KEYS[0]}
 
 
 @pytest.mark.sweep
-def test_a_killed_study_goes_on_where_it_was(tmp_path: Path) -> None:
+def test_a_killed_study_resumes(tmp_path: Path) -> None:
     out = tmp_path / "study"
     command = [sys.executable, "-m", "precede.checker.cli", "study", "jang", "--out", str(out), "--scale", "0.001"]
     command = [sys.executable, "-c", "import sys; from precede.checker.cli import main; main()", *command[3:]]
     running = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
     deadline = time.monotonic() + 120
-    while len(finished(out)) < 5 and time.monotonic() < deadline:
+    while len(finished_keys(out)) < 5 and time.monotonic() < deadline:
         time.sleep(0.05)
     running.send_signal(signal.SIGKILL)
     running.wait()
-    kept = {key: (folder(out) / f"{key}.parquet").stat().st_mtime_ns for key in finished(out)}
-    everything = Settings("jang", 0.001).points()
+    kept = {key: (points_folder(out) / f"{key}.parquet").stat().st_mtime_ns for key in finished_keys(out)}
+    everything = StudySettings("jang", 0.001).points()
     assert 5 <= len(kept) < len(everything)
     read_points(out, kept)
-    some = sorted(everything, key=lambda point: point.weight)[:10]
+    some = sorted(everything, key=lambda point: point.cost)[:10]
     ran = run_points([*some, *(p for p in everything if p.key in kept)], out, master="local[1]", memory=2**30)
     assert ran == len({point.key for point in some} - kept.keys())
-    assert all((folder(out) / f"{key}.parquet").stat().st_mtime_ns == at for key, at in kept.items())
+    assert all((points_folder(out) / f"{key}.parquet").stat().st_mtime_ns == at for key, at in kept.items())
     with pytest.raises(ProcessLookupError):
         os.kill(running.pid, 0)
 
 
 @pytest.mark.parametrize("name", STUDIES)
 def test_points_are_described_by_their_columns(name: str) -> None:
-    points = Settings(name, 0.01, 2).points()
+    points = StudySettings(name, 0.01, 2).points()
     assert len({point.key for point in points}) == len(points)
-    assert all(point_of(point.as_dict()) == point for point in points)
+    assert all(point_from_dict(point.as_dict()) == point for point in points)
     assert set(points[0].as_dict()) < set(RESULTS.names)
 
 
 def test_more_seeds_keep_the_points_of_fewer() -> None:
-    fewer, more = ({p.key for p in Settings("sa", 0.01, seeds).points()} for seeds in (2, 3))
+    fewer, more = ({p.key for p in StudySettings("sa", 0.01, seeds).points()} for seeds in (2, 3))
     assert fewer < more
 
 
 def test_foreign_files_among_the_points_are_refused(whole: Path, tmp_path: Path) -> None:
-    folder(tmp_path).mkdir()
-    target = folder(tmp_path) / f"{KEYS[0]}.parquet"
+    points_folder(tmp_path).mkdir()
+    target = points_folder(tmp_path) / f"{KEYS[0]}.parquet"
     target.write_bytes(b"PAR1 and no more")
     with pytest.raises(EnvironmentProblem, match="not a finished point"):
         read_points(tmp_path, KEYS)
-    target.write_bytes((folder(whole) / f"{KEYS[1]}.parquet").read_bytes())
+    target.write_bytes((points_folder(whole) / f"{KEYS[1]}.parquet").read_bytes())
     with pytest.raises(EnvironmentProblem, match="not the finished point that its name says"):
         read_points(tmp_path, KEYS)

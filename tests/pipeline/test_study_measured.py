@@ -12,46 +12,58 @@ import pytest
 
 from precede.checker.cli import run
 from precede.checker.pipeline.study import job, plots
-from precede.checker.pipeline.study.answers import answers
-from precede.checker.pipeline.study.claims import UNDECIDED, UNKNOWN, judged
+from precede.checker.pipeline.study.answers import build_tables
+from precede.checker.pipeline.study.claims import UNDECIDED, UNKNOWN, evaluate_claims
 from precede.checker.pipeline.study.keeping import load_rows, load_settings, open_study
-from precede.checker.pipeline.study.outcome import FALSE_WAITS, PER_SEND
+from precede.checker.pipeline.study.outcome import FALSE_WAIT_METRICS, PER_SEND_METRICS
 from precede.checker.pipeline.study.picturing import style_of
 from precede.checker.pipeline.study.points import Point, run_point
-from precede.checker.pipeline.study.statistics import Rows
-from precede.checker.pipeline.study.studies import Settings
-from precede.checker.pipeline.study.tables import folder, read_points, write_point
+from precede.checker.pipeline.study.statistics import ResultRows
+from precede.checker.pipeline.study.studies import StudySettings
+from precede.checker.pipeline.study.tables import points_folder, read_points, write_point
 
 from .test_study_claims import rows
 
 STORED = Path(__file__).parent / "data" / "study"
 """Two points of a study, written by the version of commit 880c8fd (`data/README.md`)."""
 
-NO_SEND = ["study", "simulate", "sa", "--processes", "20", "--load", "unicast", "--warmup", "200", "--measured", "25"]
+RUN_WITHOUT_SENDS = [
+    "study",
+    "simulate",
+    "sa",
+    "--processes",
+    "20",
+    "--load",
+    "unicast",
+    "--warmup",
+    "200",
+    "--measured",
+    "25",
+]
 
 
 def test_a_run_without_sends_in_the_time_measured_has_no_figure_per_send(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run([*NO_SEND, "--engine", "kernel", "--json", "-"]) == 0
+    assert run([*RUN_WITHOUT_SENDS, "--engine", "kernel", "--json", "-"]) == 0
     found = json.loads(capsys.readouterr().out)["figures"]
     assert found["sends"] == 0 and found["units"] > 0
-    assert {name: found[name] for name in PER_SEND} == dict.fromkeys(PER_SEND)
-    assert run([*NO_SEND, "--engine", "kernel"]) == 0
+    assert {name: found[name] for name in PER_SEND_METRICS} == dict.fromkeys(PER_SEND_METRICS)
+    assert run([*RUN_WITHOUT_SENDS, "--engine", "kernel"]) == 0
     assert "No send fell into the time" in capsys.readouterr().out
 
 
-def test_what_was_not_measured_is_stored_as_nothing(tmp_path: Path) -> None:
-    point = next(p for p in Settings("jang", 0.0002, 1).points() if p.algorithm == "prs")
-    folder(tmp_path).mkdir()
+def test_an_unmeasured_value_is_stored_as_null(tmp_path: Path) -> None:
+    point = next(p for p in StudySettings("jang", 0.0002, 1).points() if p.algorithm == "prs")
+    points_folder(tmp_path).mkdir()
     write_point(tmp_path, run_point(point))
     (row,) = read_points(tmp_path, [point.key])
     assert row["sends"] == 0 and row["bytes"] > 0
-    assert {row[name] for name in (*PER_SEND, *FALSE_WAITS, "senders")} == {None}
+    assert {row[name] for name in (*PER_SEND_METRICS, *FALSE_WAIT_METRICS, "senders")} == {None}
 
 
-def test_zeros_of_an_earlier_version_that_stand_for_nothing_are_read_as_nothing() -> None:
+def test_placeholder_zeros_of_an_earlier_version_are_read_as_null() -> None:
     settings, found, missing = load_rows(STORED)
-    assert (settings, len(found), missing) == (Settings("jang", 0.0002, 1), 2, 283)
-    assert {row[name] for row in found.rows for name in (*PER_SEND, *FALSE_WAITS)} == {None}
+    assert (settings, len(found), missing) == (StudySettings("jang", 0.0002, 1), 2, 283)
+    assert {row[name] for row in found.rows for name in (*PER_SEND_METRICS, *FALSE_WAIT_METRICS)} == {None}
     assert {row["senders"] for row in found.rows} == {10.0}
 
 
@@ -59,35 +71,35 @@ def test_a_claim_whose_figure_no_run_has_measured_says_so() -> None:
     found = rows()
     for row in found.rows:
         row["copies_per_send"] = None
-    (number,) = (j for j in judged(found) if j.claim == "C-J-F2 (number)")
+    (number,) = (j for j in evaluate_claims(found) if j.claim == "C-J-F2 (number)")
     assert number.verdict == UNKNOWN and number.figures.startswith("nothing was measured")
 
 
-def test_a_table_tells_nothing_measured_from_a_zero_and_from_no_point() -> None:
+def test_a_table_distinguishes_unmeasured_zero_and_missing_points() -> None:
     found = rows()
     for row in found.rows:
         row["units"] = None if row["algorithm"] == "prs" else 0.0
-    first = answers("jang", found.where(load="unicast"))[0].rows[1]
+    first = build_tables("jang", found.where(load="unicast"))[0].rows[1]
     assert first == ["10", "0.0 ± 0.0", "not measured", "0.0 ± 0.0", "", "", ""]
 
 
 def test_one_seed_decides_no_claim() -> None:
-    found = judged(rows().where(seed=1))
+    found = evaluate_claims(rows().where(seed=1))
     assert {j.verdict for j in found} == {UNDECIDED}
     assert all("one seed has no interval" in j.figures for j in found)
 
 
 def test_a_claim_is_not_decided_on_a_part_of_its_points() -> None:
     found = rows()
-    part = Rows([row for row in found.rows if row["processes"] <= 20])
-    assert "undecided" not in {j.verdict for j in judged(found)}
-    assert {j.verdict for j in judged(part, missing=54)} == {UNDECIDED}
+    part = ResultRows([row for row in found.rows if row["processes"] <= 20])
+    assert "undecided" not in {j.verdict for j in evaluate_claims(found)}
+    assert {j.verdict for j in evaluate_claims(part, missing=54)} == {UNDECIDED}
 
 
-def keep(out: Path, points: list[Point]) -> None:
+def write_dummy_points(out: Path, points: list[Point]) -> None:
     """Mark these points as finished, with arbitrary measurements."""
-    folder(out).mkdir(exist_ok=True)
-    (some,) = read_points(STORED, [next(iter(folder(STORED).glob("*unicast*"))).stem])
+    points_folder(out).mkdir(exist_ok=True)
+    (some,) = read_points(STORED, [next(iter(points_folder(STORED).glob("*unicast*"))).stem])
     for point in points:
         write_point(out, some | {"key": point.key, **point.as_dict()})
 
@@ -98,7 +110,7 @@ def test_a_study_of_the_base_only_is_complete_when_the_base_is(
     out = tmp_path / "out"
 
     def finish(points: list[Point], out: Path, *rest: Any) -> int:
-        keep(out, points)
+        write_dummy_points(out, points)
         return len(points)
 
     monkeypatch.setattr(job, "run_points", finish)
@@ -113,24 +125,24 @@ def test_a_study_of_the_base_only_is_complete_when_the_base_is(
     assert run([*command, "--base-only"]) == 0
 
 
-def test_a_folder_that_did_not_say_so_can_become_one_of_the_base(tmp_path: Path) -> None:
+def test_an_old_folder_becomes_base_only_if_it_has_only_base_points(tmp_path: Path) -> None:
     out = shutil.copytree(STORED, tmp_path / "out")
-    assert len(open_study(out, Settings("jang", 0.0002, 1, base_only=True))) == 30
+    assert len(open_study(out, StudySettings("jang", 0.0002, 1, base_only=True))) == 30
     assert load_settings(out).base_only
-    keep(out, [p for p in Settings("jang", 0.0002, 1).points() if p.group != "base"][:1])
-    open_study(out, Settings("jang", 0.0002, 1, base_only=True))
+    write_dummy_points(out, [p for p in StudySettings("jang", 0.0002, 1).points() if p.group != "base"][:1])
+    open_study(out, StudySettings("jang", 0.0002, 1, base_only=True))
     assert not load_settings(out).base_only
 
 
 @pytest.mark.parametrize("study", ["prs", "sa", "gk", "ks"])
 def test_a_study_says_that_it_is_smaller_than_asked_for(study: str) -> None:
-    full, largest = Settings(study, 1.0, 5), Settings(study, 0.05, 5)
+    full, largest = StudySettings(study, 1.0, 5), StudySettings(study, 0.05, 5)
     assert full.points() == largest.points()
     assert any("scale 0.05 at most" in limit for limit in full.limits())
     assert not any("scale" in limit for limit in largest.limits())
 
 
-def test_figures_say_what_is_missing_and_what_their_marks_are(tmp_path: Path) -> None:
+def test_plots_state_the_missing_points_and_the_number_of_seeds(tmp_path: Path) -> None:
     found = rows()
     plots.draw_figures("jang", found, tmp_path / "whole")
     plots.draw_figures("jang", found.where(seed=1), tmp_path / "part", {"base": 60})
@@ -145,7 +157,7 @@ def test_a_line_looks_the_same_in_every_panel(tmp_path: Path, monkeypatch: pytes
     monkeypatch.setattr("precede.checker.pipeline.study.picturing.style_of", lambda name, names: seen.append(
         {name: style_of(name, names)["color"]}) or style_of(name, names))  # fmt: skip
     found = rows().rows
-    some = Rows([row for row in found if (row["algorithm"], row["load"]) != ("rst", "unicast")])
+    some = ResultRows([row for row in found if (row["algorithm"], row["load"]) != ("rst", "unicast")])
     plots.draw_figures("jang", some, tmp_path)
     colours = {name: {style[name] for style in seen if name in style} for name in ("RST", "PRS", "Jang")}
     assert all(len(used) == 1 for used in colours.values()) and len(set.union(*colours.values())) == 3

@@ -12,7 +12,7 @@ from precede.checker.programs import answers
 def own_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    monkeypatch.setattr(answers, "LATER", 0)
+    monkeypatch.setattr(answers, "RECHECK_DELAY_SECONDS", 0)
     before = set(psutil.Process().children())
     yield
     assert set(psutil.Process().children()) <= before

@@ -14,17 +14,17 @@ from example_nodes import PRINT, node, on_receive
 from precede import check
 from precede.checker.cli import run
 from precede.checker.programs import ProgramError, answers
-from precede.checker.programs.protocol import ANSWER_FIELDS, PACKET_FIELDS, Breach, parse_reply
+from precede.checker.programs.protocol import PACKET_FIELDS, REPLY_FIELDS, ProtocolViolation, parse_reply
 
 
-def failure(command, **options):
+def expect_program_error(command, **options):
     with pytest.raises(ProgramError) as caught:
         check(program=command, **{"sends": 2, **options})
     assert "\n" not in str(caught.value) and caught.value.exit_code == 75
     return caught.value
 
 
-def piped(command, error):
+def rerun_with_inputs(command, error):
     return subprocess.run(shlex.split(command), input=error.inputs.read_bytes(), capture_output=True)
 
 
@@ -46,60 +46,62 @@ def piped(command, error):
         ("answer = {'state': float('nan')}", "NaN"),
     ],
 )
-def test_a_breach_is_named_with_its_inputs(statement, said):
-    error = failure(node(on_receive(statement)))
+def test_a_protocol_error_is_reported_with_its_inputs(statement, said):
+    error = expect_program_error(node(on_receive(statement)))
     assert said in str(error)
     assert [json.loads(line)["type"] for line in error.inputs.read_text().splitlines()] == ["init", "receive"]
 
 
-def test_the_file_crashes_the_program_without_precede():
+def test_the_saved_inputs_reproduce_the_crash_without_precede():
     command = node(on_receive("assert len(waiting) < 2, 'full'"))
-    error = failure(command, sends=3)
+    error = expect_program_error(command, sends=3)
     assert "ended (exit code 1)" in str(error) and "AssertionError: full" in str(error)
-    assert piped(command, error).returncode == 1
+    assert rerun_with_inputs(command, error).returncode == 1
 
 
 @pytest.mark.parametrize("change", [on_receive("time.sleep(600)"), (PRINT, "")], ids=["sleeps", "says nothing"])
 def test_a_silent_program_is_ended(change):
-    assert "gave no answer in 0.3 s after: init as" in str(failure(node(change), answer_limit=0.3))
+    assert "gave no answer in 0.3 s after: init as" in str(expect_program_error(node(change), answer_limit=0.3))
 
 
 def test_a_log_after_an_answer_is_blamed_on_the_right_input():
     command = node((PRINT, f"{PRINT}\n    if event['type'] == 'send': print('sent', flush=True)"))
-    assert b"sent" in piped(command, failure(command)).stdout.splitlines()
+    assert b"sent" in rerun_with_inputs(command, expect_program_error(command)).stdout.splitlines()
 
 
 def test_packets_that_cause_each_other_for_ever_end_the_search(monkeypatch):
-    monkeypatch.setattr(answers, "MOST_IDLE", 6)
+    monkeypatch.setattr(answers, "MAX_IDLE_INPUTS", 6)
     command = node(on_receive("answer['packets'] = [{'to': event['from'], 'body': event['body']}]"))
-    assert "still transmits" in str(failure(command, processes=2, sends=1))
+    assert "still transmits" in str(expect_program_error(command, processes=2, sends=1))
 
 
 def test_the_time_limit_ends_the_wait_for_a_program():
     assert check(program=node(on_receive("time.sleep(600)")), answer_limit=600, time_limit=0.3).exit_code == 3
 
 
-def test_dice_are_found_and_the_file_shows_both_answers():
+def test_randomness_is_detected_and_the_saved_inputs_reproduce_it():
     command = node(on_receive("answer['state'] = os.urandom(8).hex()"))
-    error = failure(command)
-    lines = piped(command, error).stdout.splitlines()
+    error = expect_program_error(command)
+    lines = rerun_with_inputs(command, error).stdout.splitlines()
     assert "answered differently to the same inputs" in str(error) and lines[0] == lines[2] and lines[1] != lines[3]
 
 
-def test_a_clock_is_found_by_asking_again_later(monkeypatch):
-    monkeypatch.setattr(answers, "LATER", 1.05)
-    assert "answered differently" in str(failure(node(on_receive("answer['state'] = int(time.time())")), sends=1))
+def test_dependence_on_time_is_detected_by_repeating_a_call(monkeypatch):
+    monkeypatch.setattr(answers, "RECHECK_DELAY_SECONDS", 1.05)
+    assert "answered differently" in str(
+        expect_program_error(node(on_receive("answer['state'] = int(time.time())")), sends=1)
+    )
 
 
 def test_a_buffer_that_init_does_not_empty_is_found():
     leak = ('event["processes"], []', 'event["processes"], globals().get("waiting", [])')
-    assert "init must reset everything" in str(failure(node(leak)))
+    assert "init must reset everything" in str(expect_program_error(node(leak)))
 
 
 def test_an_incomplete_state_matters_only_when_states_are_merged():
     command = node((', "waiting": waiting', ""))
     assert check(program=command, sends=2).holds
-    assert "Put all that it remembers into the state" in str(failure(command, merge_states=True))
+    assert "Put all that it remembers into the state" in str(expect_program_error(command, merge_states=True))
 
 
 def test_logs_empty_lines_line_ends_and_the_order_of_keys_do_not_matter():
@@ -121,19 +123,19 @@ def test_logs_empty_lines_line_ends_and_the_order_of_keys_do_not_matter():
         ([], 2, "Missing argument 'MODEL'"),
     ],
 )
-def test_a_wrong_command_gets_one_line(words, code, said, capsys):
+def test_an_invalid_command_gives_a_one_line_error(words, code, said, capsys):
     assert run(["check", *words]) == code
     (line,) = capsys.readouterr().err.splitlines()
     assert said in line
 
 
-KEYS = st.sampled_from([*ANSWER_FIELDS, *PACKET_FIELDS])
+KEYS = st.sampled_from([*REPLY_FIELDS, *PACKET_FIELDS])
 ATOMS = st.sampled_from([None, True, 2, 1e400, "1.1", "\ud800", ""])
 VALUES = st.recursive(ATOMS, lambda part: st.lists(part, max_size=2) | st.dictionaries(KEYS, part, max_size=3))
 
 
 @settings(derandomize=True, max_examples=100, deadline=None, database=None)
 @given(st.binary(max_size=20) | VALUES.map(lambda value: json.dumps(value).encode()))
-def test_any_line_is_an_answer_or_a_breach(line):
-    with suppress(Breach):
+def test_any_line_parses_or_raises_a_protocol_error(line):
+    with suppress(ProtocolViolation):
         assert parse_reply(line).line == line

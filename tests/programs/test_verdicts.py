@@ -7,19 +7,19 @@ from pathlib import Path
 
 import pytest
 
-from example_nodes import BUGS, PYTHON, copy_of, node
+from example_nodes import BUGS, PYTHON, copy_example, node
 from precede import check
 from precede.checker import exploration
 from precede.checker.errors import PropertyError
 from precede.checker.programs import pool
 
 
-def violated(result):
+def counterexample_lengths(result):
     return {name: found.trace_length for name, found in result.properties.items() if found.verdict == "violated"}
 
 
 @pytest.mark.parametrize("engine", ["states", "histories"])
-def test_both_engines_ask_the_right_node_the_same_questions(engine, monkeypatch):
+def test_both_engines_make_the_same_number_of_calls_to_a_correct_node(engine, monkeypatch):
     monkeypatch.setattr(pool, "REQUESTS_PER_CHILD", 50)
     result = check(program=node(), sends=3, engine=engine)
     assert result.holds and "answered 705 distinct sequences" in result
@@ -27,7 +27,7 @@ def test_both_engines_ask_the_right_node_the_same_questions(engine, monkeypatch)
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("merge_states", [False, True])
-def test_the_right_node_holds_for_five_broadcasts(merge_states):
+def test_the_correct_node_holds_for_five_broadcasts(merge_states):
     assert check(program=node(), sends=5, merge_states=merge_states).holds
 
 
@@ -41,19 +41,21 @@ def test_the_right_node_holds_for_five_broadcasts(merge_states):
         ("other senders ignored", {"CausalOrder": 4}),
     ],
 )
-def test_wrong_nodes_have_the_same_shortest_runs_by_every_search(bug, shortest, monkeypatch):
+def test_every_search_finds_equally_short_counterexamples_for_buggy_nodes(bug, shortest, monkeypatch):
     command = node(BUGS[bug])
-    assert violated(check(program=command, sends=3)) == shortest
-    assert violated(check(program=command, sends=3, merge_states=True)) == shortest
-    monkeypatch.setattr(exploration, "FIRST_STATES", 1)
-    assert violated(by_histories := check(program=command, sends=3)) == shortest
+    assert counterexample_lengths(check(program=command, sends=3)) == shortest
+    assert counterexample_lengths(check(program=command, sends=3, merge_states=True)) == shortest
+    monkeypatch.setattr(exploration, "INITIAL_SEARCH_STATES", 1)
+    assert counterexample_lengths(by_histories := check(program=command, sends=3)) == shortest
     assert by_histories.result.engine == "histories"
 
 
 def test_a_short_counterexample_ends_a_large_search(monkeypatch):
-    monkeypatch.setattr(exploration, "FIRST_STATES", 2000)
+    monkeypatch.setattr(exploration, "INITIAL_SEARCH_STATES", 2000)
     result = check(program=node(BUGS["other senders ignored"]), sends=9)
-    assert violated(result) == {"CausalOrder": 4} and result.properties["Delivery"].verdict == "incomplete"
+    assert (
+        counterexample_lengths(result) == {"CausalOrder": 4} and result.properties["Delivery"].verdict == "incomplete"
+    )
 
 
 @pytest.mark.parametrize(
@@ -72,12 +74,12 @@ def test_a_short_counterexample_ends_a_large_search(monkeypatch):
 )
 def test_vector_clocks_under_other_assumptions(options, shortest):
     result = check(program=node(), sends=2, **options)
-    assert violated(result) == shortest and result.holds == (not shortest)
+    assert counterexample_lengths(result) == shortest and result.holds == (not shortest)
 
 
 def test_a_second_delivery_is_named():
     result = check(program=node(("t == clock[k] + 1", "t <= clock[k] + 1")), sends=1, duplicate=1)
-    assert violated(result) == {"Integrity": 4} and ".1 a second time" in result
+    assert counterexample_lengths(result) == {"Integrity": 4} and ".1 a second time" in result
 
 
 def test_resending_survives_a_loss_and_a_stopped_timer_is_no_violation():
@@ -89,7 +91,7 @@ def test_resending_survives_a_loss_and_a_stopped_timer_is_no_violation():
     assert check(**asked, lose=2, search="directed", runs=200).exit_code == 3
 
 
-def test_a_timer_that_does_nothing_makes_a_run_without_end():
+def test_a_timer_that_does_nothing_gives_a_lasso():
     command = node(("packets = unacknowledged", "pass"), example="resending.py")
     assert check(program=command, sends=1, lose=1, merge_states=True).exit_code == 13
 
@@ -121,7 +123,9 @@ def test_properties_get_states_and_bodies_as_json():
     def small(packet):
         return sum(packet.control["clock"]) < 2
 
-    assert violated(check(program=node(), sends=2, property=[nobody_is_ahead_of_the_sender, small])) == {"small": 2}
+    assert counterexample_lengths(check(program=node(), sends=2, property=[nobody_is_ahead_of_the_sender, small])) == {
+        "small": 2
+    }
     with pytest.raises(PropertyError, match='answered without "state"'):
         check(program=node(('answer["state"] =', "_ =")), property=nobody_is_ahead_of_the_sender)
 
@@ -146,7 +150,7 @@ for got in map(json.loads, sys.stdin):
 def test_a_flooding_maelstrom_node_is_causal_on_fifo_channels_only():
     Path("flood.py").write_text(MAELSTROM)
     command = f"{node(example='maelstrom.py')} {PYTHON} flood.py"
-    assert violated(check(program=command, sends=2)) == {"CausalOrder": 3}
+    assert counterexample_lengths(check(program=command, sends=2)) == {"CausalOrder": 3}
     assert check(program=command, sends=2, channel="fifo").holds
 
 
@@ -163,7 +167,7 @@ def test_the_examples_in_other_languages(example, build, command, bug):
     if not shutil.which(build.split()[0]):
         pytest.skip(f"{build.split()[0]} is not installed")
     for changes, shortest in (((), {}), ((bug,), {"CausalOrder": 4})):
-        copy_of(example, *changes)
+        copy_example(example, *changes)
         subprocess.run([*build.split(), example], check=True)
         result = check(program=command, sends=3, answer_limit=60)
-        assert violated(result) == shortest and result.holds == (not shortest)
+        assert counterexample_lengths(result) == shortest and result.holds == (not shortest)

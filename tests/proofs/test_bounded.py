@@ -14,38 +14,38 @@ from precede.checker.engine import explore
 from precede.checker.loading import load_model
 from precede.checker.result import ReceiveEvent, SendEvent
 from precede.checker.run import Run
-from precede.checker.symbolic.bounded import algorithm_of, executed, witness_of
+from precede.checker.symbolic.bounded import build_counterexample, execute_steps, load_encoding
 from precede.proofs.bounded import ALGORITHMS, PROPERTIES, search
 from precede.proofs.bounded import Bounds as Runs
 from precede.proofs.bounded.history import History
-from precede.proofs.bounded.search import read
+from precede.proofs.bounded.search import decode_run
 from precede.proofs.bounded.unrolling import Unrolling
 
 
-def asked(model, readings=(), settings=(), processes=3, sends=3, dests="multicast", channel="unordered"):
+def build_case(model, readings=(), settings=(), processes=3, sends=3, dests="multicast", channel="unordered"):
     bounds = Bounds(processes, sends, dests=dests, channel=channel)
     calls = ModelCalls(load_model(model, readings, settings), bounds)
-    return calls, bounds, algorithm_of(calls)
+    return calls, bounds, load_encoding(calls)
 
 
-def found(calls, bounds, algorithm, steps, names=None):
+def run_bmc(calls, bounds, algorithm, steps, names=None):
     names = names or [name for name in PROPERTIES if name != "Minimality" or algorithm.has_facts]
     runs = Runs(bounds.processes, bounds.sends, bounds.dests, bounds.channel)
     return {finding.name: finding for finding in search(algorithm, runs, names, steps)}
 
 
-def found_runs(calls, bounds, algorithm, steps):
+def encoded_runs(calls, bounds, algorithm, steps):
     """Yield every run of `steps` steps that satisfies the encoding."""
     runs = Unrolling(algorithm, Runs(bounds.processes, bounds.sends, bounds.dests, bounds.channel))
     history = History(runs)
     for _ in range(steps):
-        runs.extend(history.see)
+        runs.extend(history.record_step)
     chosen = [bit for taken in runs.steps
               for group in (taken.at, taken.dests, taken.receives, taken.takes_signal, taken.depends_on)
               for bit in group.values()]  # fmt: skip
     while runs.solver.check() == z3.sat:
         model = runs.solver.model()
-        yield read(runs, model)
+        yield decode_run(runs, model)
         runs.solver.add(z3.Or([bit != model.eval(bit, model_completion=True) for bit in chosen]))
 
 
@@ -93,14 +93,14 @@ def model_runs(calls, bounds, steps):
         pytest.param("sa", ("SA-4b",), ("K=1",), {"dests": "broadcast"}, 4, marks=pytest.mark.sweep),
     ],
 )
-def test_the_formulas_have_every_run_of_the_model_once_up_to_the_order_of_independent_steps(
+def test_the_encoding_has_each_computation_of_the_model_exactly_once(
     model, readings, settings, bounds, steps, monkeypatch
 ):
-    calls, bounds, algorithm = asked(model, readings, settings, **bounds)
+    calls, bounds, algorithm = build_case(model, readings, settings, **bounds)
     monkeypatch.setattr(type(algorithm), "is_symmetric", False)
     ours = []
-    for steps_found in found_runs(calls, bounds, algorithm, steps):
-        schedule, _ = executed(calls, bounds, steps_found)
+    for steps_found in encoded_runs(calls, bounds, algorithm, steps):
+        schedule, _ = execute_steps(calls, bounds, steps_found)
         again = Run(calls, bounds)
         ids = [taken.message and taken.message[:2] for taken in map(again.apply, schedule)]
         ours.append(computation(again, list(zip(schedule, ids, strict=True))))
@@ -163,21 +163,21 @@ CASES = [
     "sa-readings22-settings22-bounds22-6",
 )
 @pytest.mark.parametrize(("model", "readings", "settings", "bounds", "steps"), CASES)
-def test_z3_finds_what_the_exhaustive_search_finds_in_as_many_steps(model, readings, settings, bounds, steps):
-    calls, bounds, algorithm = asked(model, readings, settings, **bounds)
-    ours = found(calls, bounds, algorithm, steps)
+def test_bmc_and_explicit_search_find_equally_short_counterexamples(model, readings, settings, bounds, steps):
+    calls, bounds, algorithm = build_case(model, readings, settings, **bounds)
+    ours = run_bmc(calls, bounds, algorithm, steps)
     theirs = {p.name: p.trace_length for p in explore(calls, bounds, tuple(ours)).properties}
     within = {name: length if length and length <= steps else None for name, length in theirs.items()}
     assert {name: one.steps if one.is_violated else None for name, one in ours.items()} == within
     for one in ours.values():
         if one.is_violated:
-            assert len(witness_of(calls, bounds, one).schedule) == one.steps
+            assert len(build_counterexample(calls, bounds, one).schedule) == one.steps
 
 
 @pytest.mark.sweep
-def test_extra_messages_that_count_nowhere_lose_causal_order_among_three_processes():
-    calls, bounds, algorithm = asked("sa", ("SA-6b",), ("K=1",), sends=4, dests="unicast")
-    witness = witness_of(calls, bounds, found(calls, bounds, algorithm, 7, ["CausalOrder"])["CausalOrder"])
+def test_uncounted_extra_messages_of_sa_violate_causal_order():
+    calls, bounds, algorithm = build_case("sa", ("SA-6b",), ("K=1",), sends=4, dests="unicast")
+    witness = build_counterexample(calls, bounds, run_bmc(calls, bounds, algorithm, 7, ["CausalOrder"])["CausalOrder"])
     assert any(isinstance(event, ReceiveEvent) for event in witness.schedule)
     assert "is not delivered there" in witness.explanation
 
@@ -192,24 +192,24 @@ def test_extra_messages_that_count_nowhere_lose_causal_order_among_three_process
         ("gk", {"is_ready": lambda self, *_: True}, "CausalOrder"),
     ],
 )
-def test_formulas_that_are_not_the_model_are_noticed(model, broken, name, monkeypatch):
-    calls, bounds, algorithm = asked(model, channel="fifo" if model == "gk" else "unordered")
+def test_replay_detects_a_wrong_encoding(model, broken, name, monkeypatch):
+    calls, bounds, algorithm = build_case(model, channel="fifo" if model == "gk" else "unordered")
     for method, body in broken.items():
         monkeypatch.setattr(type(algorithm), method, body)
-    finding = found(calls, bounds, algorithm, 6, [name])[name]
+    finding = run_bmc(calls, bounds, algorithm, 6, [name])[name]
     assert finding.is_violated
     with pytest.raises(AssertionError, match="Z3"):
-        witness_of(calls, bounds, finding)
+        build_counterexample(calls, bounds, finding)
 
 
-def test_every_letter_that_is_encoded_is_a_letter_of_the_model():
+def test_every_encoded_reading_exists_in_the_model():
     for name, algorithm in ALGORITHMS.items():
         readings = type(load_model(name).model).readings()
         for id, letters in algorithm.encoded.items():
             assert set(letters) <= set(readings[id][1].variants), (name, id)
 
 
-def test_nothing_is_said_of_runs_that_the_time_did_not_suffice_for():
-    _, _, algorithm = asked("jang")
+def test_a_timeout_reports_only_the_depth_reached():
+    _, _, algorithm = build_case("jang")
     (finding,) = search(algorithm, Runs(3), ["CausalOrder"], 30, time_limit=0.5)
     assert not finding.is_violated and 0 < finding.steps < 30

@@ -7,7 +7,7 @@ import pytest
 from precede.checker.cli import run
 
 
-def test_what_holds_holds_within_the_bound_and_nothing_is_said_beyond(capsys):
+def test_holds_is_stated_only_for_runs_within_the_bound(capsys):
     assert run(["bounded", "rst", "--steps", "4"]) == 0
     assert "nothing is said of longer runs" in capsys.readouterr().out
 
@@ -48,7 +48,7 @@ def test_a_counterexample_is_a_trace_that_replays(arguments, code, tmp_path, cap
         (["rst", "--channel", "rendezvous"], "rendezvous"),
     ],
 )
-def test_what_cannot_be_asked_is_said_in_one_line(arguments, said, capsys):
+def test_an_unsupported_problem_is_a_one_line_error(arguments, said, capsys):
     assert run(["bounded", *arguments]) == 2
     error = capsys.readouterr().err
     assert said in error and error.count("\n") == 1
@@ -59,7 +59,7 @@ def test_a_search_that_is_cut_short_is_incomplete(capsys):
     assert "incomplete: the time limit" in capsys.readouterr().out
 
 
-def test_a_property_says_nothing_of_runs_without_what_it_is_about(capsys):
+def test_a_vacuously_true_property_is_incomplete(capsys):
     """In one step a message is sent, and none is delivered."""
     asked = ["bounded", "ks", "--steps", "1", "--property", "CausalOrder", "--property", "NoNeedlessDelay"]
     assert run([*asked, "--json", "-"]) == 3

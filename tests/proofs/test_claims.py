@@ -14,16 +14,16 @@ import z3
 
 from precede.checker.cli import run
 from precede.proofs import proving
-from precede.proofs.catalog import CLAIMS, ON_PAPER, OPEN
-from precede.proofs.claims import Claim, Refutation
-from precede.proofs.conditions import SEEDS, Answer, Condition, decide
-from precede.proofs.pasts import MESSAGES, some_pasts
+from precede.proofs.catalog import NOT_MECHANISED, OPEN, THEOREMS
+from precede.proofs.claims import Refutation, Theorem
+from precede.proofs.conditions import SEEDS, Condition, ConditionResult, decide
+from precede.proofs.pasts import MESSAGE_AXIOMS, some_pasts
 from precede.proofs.proving import Prover
-from slow_cases import quick
+from slow_cases import sweep_except
 
-REFUTED = {claim.id for claim in CLAIMS if claim.refutation}
-RUNS = [claim.id for claim in CLAIMS if claim.refutation and claim.refutation.check]
-PRINTED = """
+REFUTED = {claim.id for claim in THEOREMS if claim.refutation}
+REFUTED_BY_RUN = [claim.id for claim in THEOREMS if claim.refutation and claim.refutation.check]
+FALSE_AS_PRINTED = """
 C-KS-S4 KS-23senda KS-23ownb KS-23three KS-2a KS-6c KS-32b C-KS-IMPL-literal C-KS-V2 C-J-B1 C-J-I4 C-GK-L1
 GK-5b C-GK-T1-unordered C-GK-T1-counts
 C-GK-L3 C-GK-L4 SA-3a C-B-1-RST-1b C-B-1-RST-1c C-B-1-RST-2b C-B-1-SES-1b C-B-1-BSS-5b C-B-1-BSS-5c C-B-1-BSS-3c PRS-5
@@ -40,16 +40,16 @@ C-KK-1 C-B-1-PSYNC C-B-5 C-KS-SC-BROADCAST C-KS-SC-KS-26a C-KS-SC-SYNC C-KS-SC-S
 C-KS-SC-KS-29 C-KS-SC-SEQUENCE KS-8a H-COVER H-EXACT
 """
 """The claims that take Z3 more than half a second, except for main theorems."""
-PROVED_BY_DEFAULT = {"any protocol", "KS", "Jang", "RST", "BSS"}
+QUICK_INDUCTIONS = {"any protocol", "KS", "Jang", "RST", "BSS"}
 """A claim is tested by default only if it rests on no other inductions than these."""
 
 
 def claim_of(id):
-    return next(claim for claim in CLAIMS if claim.id == id)
+    return next(claim for claim in THEOREMS if claim.id == id)
 
 
 def is_quick(id):
-    return id not in SLOW.split() and {one.name for one in claim_of(id).rests_on} <= PROVED_BY_DEFAULT
+    return id not in SLOW.split() and {one.name for one in claim_of(id).rests_on} <= QUICK_INDUCTIONS
 
 
 @cache
@@ -57,24 +57,24 @@ def prover(*seeds):
     return Prover(seeds)
 
 
-def test_ids_are_unique_and_what_is_left_to_paper_is_named_and_explained():
-    assert len({claim.id.lower() for claim in CLAIMS}) == len(CLAIMS)
-    assert {name for claim in CLAIMS for name in claim.on_paper} <= set(ON_PAPER)
-    assert not {id for id, _ in OPEN} & {claim.id for claim in CLAIMS}
+def test_ids_are_unique_and_unmechanised_steps_are_explained():
+    assert len({claim.id.lower() for claim in THEOREMS}) == len(THEOREMS)
+    assert {name for claim in THEOREMS for name in claim.on_paper} <= set(NOT_MECHANISED)
+    assert not {id for id, _ in OPEN} & {claim.id for claim in THEOREMS}
 
 
-def test_what_is_false_as_printed_is_known():
-    assert PRINTED.split() == [claim.id for claim in CLAIMS if claim.refutation]
+def test_the_refuted_claims_are_exactly_the_listed_ones():
+    assert FALSE_AS_PRINTED.split() == [claim.id for claim in THEOREMS if claim.refutation]
 
 
 @pytest.mark.sweep("C-J-R3", "C-B-1-RST", "C-KS-T4", "C-B-1-BSS")
-@pytest.mark.parametrize("id", quick([claim.id for claim in CLAIMS], is_quick))
+@pytest.mark.parametrize("id", sweep_except([claim.id for claim in THEOREMS], is_quick))
 def test_a_claim_is_proved_or_refuted(id):
     assert_proved_or_refuted(id, SEEDS[:1])
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("id", quick([claim.id for claim in CLAIMS], is_quick))
+@pytest.mark.parametrize("id", sweep_except([claim.id for claim in THEOREMS], is_quick))
 def test_a_claim_is_proved_or_refuted_with_three_seeds(id):
     assert len(SEEDS) == 3
     assert_proved_or_refuted(id, SEEDS)
@@ -86,7 +86,7 @@ def assert_proved_or_refuted(id, seeds):
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("id", RUNS)
+@pytest.mark.parametrize("id", REFUTED_BY_RUN)
 def test_a_refutation_is_a_run_of_the_python_model(id, capsys, tmp_path):
     refutation, trace = claim_of(id).refutation, tmp_path / "x.json"
     assert run(["check", *refutation.check, "--json", "-", "--trace", str(trace)]) in (11, 12)
@@ -97,16 +97,16 @@ def test_a_refutation_is_a_run_of_the_python_model(id, capsys, tmp_path):
 
 def test_a_condition_that_does_not_hold_is_refuted_or_open_and_never_proved():
     pasts = some_pasts()
-    given = tuple(formula for _, formula in MESSAGES)
+    given = tuple(formula for _, formula in MESSAGE_AXIOMS)
     verdicts = {decide(Condition(name, given, formula), seconds=1).verdict for name, formula in pasts.facts()}
     assert "proved" not in verdicts and "refuted" in verdicts
 
 
 def refuted_by(*goals):
     """Return a claim whose refutation requires all these goals to be false."""
-    given = tuple(formula for _, formula in MESSAGES)
+    given = tuple(formula for _, formula in MESSAGE_AXIOMS)
     conditions = tuple(Condition(f"goal {number}", given, goal) for number, goal in enumerate(goals, 1))
-    return Claim("none", "nowhere", "nothing", refutation=Refutation(lambda: conditions))
+    return Theorem("none", "nowhere", "nothing", refutation=Refutation(lambda: conditions))
 
 
 def test_a_claim_is_refuted_only_if_every_condition_of_its_refutation_is():
@@ -118,9 +118,9 @@ def test_a_claim_is_refuted_only_if_every_condition_of_its_refutation_is():
 
 
 @pytest.mark.parametrize("late", ["proved", "open"])
-def test_a_claim_is_refuted_only_if_it_is_with_every_seed(monkeypatch, late):
+def test_a_refutation_must_succeed_with_every_seed(monkeypatch, late):
     def unsure(condition, seed, seconds):
-        return Answer(condition.name, "refuted" if seed < 2 else late, seed, 0.0)
+        return ConditionResult(condition.name, "refuted" if seed < 2 else late, seed, 0.0)
 
     monkeypatch.setattr(proving, "decide", unsure)
     found = Prover((0, 1, 2)).prove(refuted_by(z3.BoolVal(False)))
@@ -128,7 +128,7 @@ def test_a_claim_is_refuted_only_if_it_is_with_every_seed(monkeypatch, late):
     assert Prover((0, 1)).prove(refuted_by(z3.BoolVal(False))).verdict == "refuted"
 
 
-def test_what_is_proved_instead_has_to_be_proved_as_well():
+def test_a_refuted_claim_stays_open_if_its_repair_is_not_proved():
     broken = Condition("the repaired statement", (), z3.BoolVal(False))
     claim = replace(refuted_by(z3.BoolVal(False)), conditions=lambda steps: [broken])
     found = Prover().prove(claim)
@@ -146,7 +146,7 @@ def test_the_theory_of_pasts_is_inductive_for_sends():
     from precede.proofs.pasts import Message, Process
 
     i, M = z3.Const("i", Process), z3.Const("M", Message)
-    given = tuple(formula for _, formula in MESSAGES)
+    given = tuple(formula for _, formula in MESSAGE_AXIOMS)
     known = tuple(formula for _, formula in pasts.facts())
     for name, formula in pasts.facts():
         assert decide(Condition(name, (*given, pasts.initially()), formula)).verdict == "proved"

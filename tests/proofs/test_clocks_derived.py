@@ -8,11 +8,23 @@ the counters, follows from the definitions of the counters.
 import pytest
 
 from precede.checker.symbolic.induction import clocks, network
-from precede.checker.symbolic.induction.clocks import AMOUNT, CLOCK, LATEST, OF_COPY, OF_STATE, d, k, q, t, u, within
+from precede.checker.symbolic.induction.clocks import (
+    CLOCK,
+    COPY_PAST,
+    COUNT_TO,
+    LATEST,
+    STATE_PAST,
+    d,
+    k,
+    q,
+    t,
+    u,
+    within,
+)
 from precede.checker.symbolic.induction.network import KNOWN
 from precede.checker.symbolic.lifting import terms as f
 from precede.checker.symbolic.lifting.algorithm import DEST, ME, NUMBER, SENDER
-from precede.checker.symbolic.lifting.solver import decide
+from precede.checker.symbolic.lifting.solver import check_implication
 from precede.checker.symbolic.lifting.terms import ONE, ZERO, and_, eq, exists, forall, implies, ite, le, not_, or_
 
 P, N = f.PROCESS, f.INT
@@ -22,11 +34,13 @@ SEND_BEFORE = f.Symbol("the past of q.u has the send of k.t", (P, N, P, N), f.BO
 DELIVERY_BEFORE = f.Symbol("the past of q.u has the delivery of k.t at d", (P, N, P, N, P), f.BOOL)
 
 
-def unproved(given, goals, works=(200_000, 1_000_000, 1_000_000, 5_000_000)):
+def unproved_goals(given, goals, works=(200_000, 1_000_000, 1_000_000, 5_000_000)):
     attempts = list(enumerate(works))
-    assert not decide(given, f.FALSE, work=50_000).follows
+    assert not check_implication(given, f.FALSE, resource_limit=50_000).follows
     return [
-        i for i, goal in enumerate(goals) if not any(decide(given, goal, work=w, seed=s).follows for s, w in attempts)
+        i
+        for i, goal in enumerate(goals)
+        if not any(check_implication(given, goal, resource_limit=w, seed=s).follows for s, w in attempts)
     ]
 
 
@@ -35,7 +49,7 @@ def seen(known, owner, k, d):
     return ite(or_(eq(d, owner), eq(d, k)), known(k), ite(le(ONE, known(d)), CLOCK(d, known(d), k), ZERO))
 
 
-def of_sent(bound, formula):
+def for_all_sent(bound, formula):
     return forall([q, u, *bound], implies(within(u, KNOWN(q, q)), formula))
 
 
@@ -47,9 +61,9 @@ LOADS = {
 }
 VECTORS = [
     forall([q, k], and_(le(ZERO, KNOWN(q, k)), le(KNOWN(q, k), KNOWN(k, k)))),
-    of_sent([k], and_(le(ZERO, CLOCK(q, u, k)), implies(eq(k, q), eq(CLOCK(q, u, k), f.shifted(u, -1))))),
+    for_all_sent([k], and_(le(ZERO, CLOCK(q, u, k)), implies(eq(k, q), eq(CLOCK(q, u, k), f.plus(u, -1))))),
     forall([d, q, u, k], implies(within(u, KNOWN(d, q)), le(CLOCK(q, u, k), KNOWN(d, k)))),
-    of_sent([k, t, d], implies(within(t, CLOCK(q, u, k)), le(CLOCK(k, t, d), CLOCK(q, u, d)))),
+    for_all_sent([k, t, d], implies(within(t, CLOCK(q, u, k)), le(CLOCK(k, t, d), CLOCK(q, u, d)))),
 ]
 SETS = {
     HAS_SEND: lambda q, k, t: within(t, KNOWN(q, k)),
@@ -60,95 +74,106 @@ SETS = {
 """Each set in terms of the counts. With `VECTORS` this is the inductive invariant."""
 
 
-def defined(functions):
+def as_definitions(functions):
     return {symbol: function(*symbol.axes) for symbol, function in functions.items()}
 
 
-def counted(term):
-    return f.expand(term, defined(SETS))
+def expand_sets(term):
+    return f.expand(term, as_definitions(SETS))
 
 
 def is_missing(k, t):
-    return counted(and_(SEND_BEFORE(SENDER, NUMBER, k, t), DEST(k, t, ME), not_(HAS_DELIVERY(ME, k, t, ME))))
+    return expand_sets(and_(SEND_BEFORE(SENDER, NUMBER, k, t), DEST(k, t, ME), not_(HAS_DELIVERY(ME, k, t, ME))))
 
 
 IS_DUE = forall([k, t], not_(is_missing(k, t)))
-WHEN = {
+GUARDS = {
     "start": [],
     "send": [
-        eq(NUMBER, f.shifted(KNOWN(ME, ME), 1)),
+        eq(NUMBER, f.plus(KNOWN(ME, ME), 1)),
         forall([k], eq(CLOCK(ME, NUMBER, k), KNOWN(ME, k))),
         exists([d], DEST(ME, NUMBER, d)),
     ],
     "receive": [
-        counted(
+        expand_sets(
             and_(HAS_SEND(SENDER, SENDER, NUMBER), DEST(SENDER, NUMBER, ME), not_(HAS_DELIVERY(ME, SENDER, NUMBER, ME)))
         )
     ],
 }
-STEPS = {
+UPDATES = {
     "start": {KNOWN: lambda *_: ZERO, HAS_SEND: lambda *_: f.FALSE, HAS_DELIVERY: lambda *_: f.FALSE},
     "send": {
-        KNOWN: lambda q, k: ite(f.same((q, k), (ME, ME)), NUMBER, KNOWN(q, k)),
-        HAS_SEND: lambda *x: or_(HAS_SEND(*x), f.same(x, (ME, ME, NUMBER))),
-        SEND_BEFORE: lambda *x: ite(f.same(x[:2], (ME, NUMBER)), HAS_SEND(ME, *x[2:]), SEND_BEFORE(*x)),
-        DELIVERY_BEFORE: lambda *x: ite(f.same(x[:2], (ME, NUMBER)), HAS_DELIVERY(ME, *x[2:]), DELIVERY_BEFORE(*x)),
+        KNOWN: lambda q, k: ite(f.all_equal((q, k), (ME, ME)), NUMBER, KNOWN(q, k)),
+        HAS_SEND: lambda *x: or_(HAS_SEND(*x), f.all_equal(x, (ME, ME, NUMBER))),
+        SEND_BEFORE: lambda *x: ite(f.all_equal(x[:2], (ME, NUMBER)), HAS_SEND(ME, *x[2:]), SEND_BEFORE(*x)),
+        DELIVERY_BEFORE: lambda *x: ite(
+            f.all_equal(x[:2], (ME, NUMBER)), HAS_DELIVERY(ME, *x[2:]), DELIVERY_BEFORE(*x)
+        ),
     },
     "receive": {
-        KNOWN: lambda q, k: ite(eq(q, ME), network.in_system(clocks.AFTER["receive"].known(k)), KNOWN(q, k)),
+        KNOWN: lambda q, k: ite(eq(q, ME), network.to_global(clocks.PAST_AFTER["receive"].known(k)), KNOWN(q, k)),
         HAS_SEND: lambda q, *x: or_(
-            HAS_SEND(q, *x), and_(eq(q, ME), or_(SEND_BEFORE(SENDER, NUMBER, *x), f.same(x, (SENDER, NUMBER))))
+            HAS_SEND(q, *x), and_(eq(q, ME), or_(SEND_BEFORE(SENDER, NUMBER, *x), f.all_equal(x, (SENDER, NUMBER))))
         ),
         HAS_DELIVERY: lambda q, *x: or_(
-            HAS_DELIVERY(q, *x), and_(eq(q, ME), or_(DELIVERY_BEFORE(SENDER, NUMBER, *x), f.same(x, network.THIS)))
+            HAS_DELIVERY(q, *x), and_(eq(q, ME), or_(DELIVERY_BEFORE(SENDER, NUMBER, *x), f.all_equal(x, network.THIS)))
         ),
     },
 }
 
 
-def kept(step):
+def preservation_goals(step):
     goals = list(VECTORS)
-    for symbol, meaning in defined(SETS).items():
+    for symbol, meaning in as_definitions(SETS).items():
         sender, number, *_ = symbol.axes
         is_sent = within(number, KNOWN(sender, sender)) if number.sort == N else f.TRUE
         goals.append(forall(symbol.axes, implies(is_sent, eq(symbol(*symbol.axes), meaning))))
-    return [counted(f.expand(goal, defined(STEPS[step]))) for goal in goals]
+    return [expand_sets(f.expand(goal, as_definitions(UPDATES[step]))) for goal in goals]
 
 
-@pytest.mark.parametrize("step", STEPS)
+@pytest.mark.parametrize("step", UPDATES)
 def test_counts_describe_the_pasts_of_every_causally_ordered_run(step):
-    given = [ADDRESSES, *VECTORS * (step != "start"), *WHEN[step], *[IS_DUE] * (step == "receive")]
-    assert unproved(given, kept(step)) == []
+    given = [ADDRESSES, *VECTORS * (step != "start"), *GUARDS[step], *[IS_DUE] * (step == "receive")]
+    assert unproved_goals(given, preservation_goals(step)) == []
 
 
 @pytest.mark.sweep
-def test_they_do_not_after_an_early_delivery():
-    assert unproved([ADDRESSES, *VECTORS, *WHEN["receive"]], kept("receive")[5:6], [1_000_000]) == [0]
+def test_counts_do_not_describe_pasts_after_an_early_delivery():
+    assert unproved_goals(
+        [ADDRESSES, *VECTORS, *GUARDS["receive"]], preservation_goals("receive")[5:6], [1_000_000]
+    ) == [0]
 
 
 def recursion(k, t, d):
     """The definitions of `latest` and `amount`, at t >= 1."""
-    before = k, f.shifted(t, -1), d
+    before = k, f.plus(t, -1), d
     return and_(
         eq(LATEST(k, t, d), ite(DEST(k, t, d), t, LATEST(*before))),
-        eq(AMOUNT(k, t, d), ite(DEST(k, t, d), f.shifted(AMOUNT(*before), 1), AMOUNT(*before))),
+        eq(COUNT_TO(k, t, d), ite(DEST(k, t, d), f.plus(COUNT_TO(*before), 1), COUNT_TO(*before))),
     )
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("load", ["multicast", "broadcast"])
 def test_the_axioms_of_latest_and_amount_follow_by_induction(load):
-    to_all = [implies(le(ZERO, t), eq(s(k, t, d), f.expand(s(k, t, d), clocks.TO_ALL))) for s in clocks.TO_ALL]
-    axioms = [forall([k, t, d], one) for one in to_all] if load == "broadcast" else clocks.COUNTING
+    to_all = [
+        implies(le(ZERO, t), eq(s(k, t, d), f.expand(s(k, t, d), clocks.BROADCAST_DEFINITIONS)))
+        for s in clocks.BROADCAST_DEFINITIONS
+    ]
+    axioms = [forall([k, t, d], one) for one in to_all] if load == "broadcast" else clocks.COUNTER_AXIOMS
 
     def up_to(n):
-        opened = (f.opened(not_(axiom)) for axiom in axioms)
+        opened = (f.open_binder(not_(axiom)) for axiom in axioms)
         return [not_(exists(bound, and_(wrong, *(le(x, n) for x in bound if x.sort == N)))) for bound, wrong in opened]
 
-    given = [ADDRESSES, LOADS[load], forall([k, d], f.same((LATEST(k, ZERO, d), AMOUNT(k, ZERO, d)), (ZERO, ZERO)))]
-    assert unproved(given, up_to(ZERO)) == []
-    given += [le(ONE, NUMBER), forall([k, d], recursion(k, NUMBER, d)), *up_to(f.shifted(NUMBER, -1))]
-    assert unproved(given, up_to(NUMBER)) == []
+    given = [
+        ADDRESSES,
+        LOADS[load],
+        forall([k, d], f.all_equal((LATEST(k, ZERO, d), COUNT_TO(k, ZERO, d)), (ZERO, ZERO))),
+    ]
+    assert unproved_goals(given, up_to(ZERO)) == []
+    given += [le(ONE, NUMBER), forall([k, d], recursion(k, NUMBER, d)), *up_to(f.plus(NUMBER, -1))]
+    assert unproved_goals(given, up_to(NUMBER)) == []
 
 
 def definitions(cut, owner):
@@ -159,21 +184,23 @@ def definitions(cut, owner):
         yield forall([k, d], or_(eq(top, ZERO), exists([q, u], and_(counts, eq(CLOCK(q, u, k), top)))))
 
 
-def underived(step, load, goals):
+def underived_goals(step, load, goals):
     """Return the indices of the goals that do not follow from the definitions of the counters they mention."""
-    pasts = [*definitions(OF_STATE, ME), *(definitions(OF_COPY, SENDER) if step == "receive" else ())]
+    pasts = [*definitions(STATE_PAST, ME), *(definitions(COPY_PAST, SENDER) if step == "receive" else ())]
     newest = forall([d], implies(le(ONE, NUMBER), recursion(SENDER if step == "receive" else ME, NUMBER, d)))
     failed = []
     for i, goal in enumerate(goals):
-        symbols = goal.symbols | {DEST, CLOCK, OF_STATE.known, OF_COPY.known}
-        used = [newest] if AMOUNT in symbols else [x for x in (*pasts, *clocks.COUNTING) if x.symbols <= symbols]
-        if goal.op == "not" and goal.args[0].op == "exists" and {OF_STATE.followed, OF_COPY.followed} & symbols:
-            bound, wrong = f.opened(goal.args[0])  # lead Z3 to the latest message of each process in the goal
-            latest = [CLOCK(p, cut.known(p), p) for p in bound if p.sort == P for cut in (OF_STATE, OF_COPY)]
+        symbols = goal.symbols | {DEST, CLOCK, STATE_PAST.known, COPY_PAST.known}
+        used = (
+            [newest] if COUNT_TO in symbols else [x for x in (*pasts, *clocks.COUNTER_AXIOMS) if x.symbols <= symbols]
+        )
+        if goal.op == "not" and goal.args[0].op == "exists" and {STATE_PAST.followed, COPY_PAST.followed} & symbols:
+            bound, wrong = f.open_binder(goal.args[0])  # lead Z3 to the latest message of each process in the goal
+            latest = [CLOCK(p, cut.known(p), p) for p in bound if p.sort == P for cut in (STATE_PAST, COPY_PAST)]
             goal, used = not_(wrong), [*used, *(eq(f.fresh(N), one) for one in latest)]
-        given = [network.in_system(x) for x in (ADDRESSES, LOADS[load], *VECTORS, *WHEN.get(step, ()), *used)]
-        given = [f.expand(x, clocks.TO_ALL) for x in given] if load == "broadcast" else given
-        failed += [i for _ in unproved(given, f.conjuncts(network.in_system(goal)))]
+        given = [network.to_global(x) for x in (ADDRESSES, LOADS[load], *VECTORS, *GUARDS.get(step, ()), *used)]
+        given = [f.expand(x, clocks.BROADCAST_DEFINITIONS) for x in given] if load == "broadcast" else given
+        failed += [i for _ in unproved_goals(given, f.conjuncts(network.to_global(goal)))]
     return failed
 
 
@@ -182,27 +209,27 @@ def underived(step, load, goals):
 @pytest.mark.parametrize("load", LOADS)
 def test_every_other_axiom_follows_from_the_definitions(step, load):
     """Only the axioms that number the processes from 1 to n are left out."""
-    done = [*clocks.COUNTING, *(clocks.axioms(step, "multicast") if load != "multicast" else ())]
+    done = [*clocks.COUNTER_AXIOMS, *(clocks.axioms(step, "multicast") if load != "multicast" else ())]
     goals = [axiom for axiom in clocks.axioms(step, load) if axiom not in done and f.RANK not in axiom.symbols]
-    assert goals and underived(step, load, goals) == []
+    assert goals and underived_goals(step, load, goals) == []
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("step", STEPS)
+@pytest.mark.parametrize("step", UPDATES)
 def test_the_counters_after_a_step_fit_their_definitions(step):
-    assert underived(step, "multicast", list(definitions(clocks.AFTER[step], ME))) == []
+    assert underived_goals(step, "multicast", list(definitions(clocks.PAST_AFTER[step], ME))) == []
 
 
 @pytest.mark.sweep
-def test_due_and_required_mean_what_they_do_for_sets():
+def test_due_and_required_agree_with_their_set_definitions():
     covers = exists([q, u], and_(HAS_SEND(ME, q, u), DEST(q, u, d), SEND_BEFORE(q, u, k, t)))
     required = and_(HAS_SEND(ME, k, t), DEST(k, t, d), not_(HAS_DELIVERY(ME, k, t, d)), not_(covers))
     is_last = and_(is_missing(k, t), not_(exists([q, u], and_(is_missing(q, u), le(t, CLOCK(q, u, k))))))
     goals = [
-        eq(IS_DUE, clocks.DUE),
-        eq(IS_DUE, network.DUE),
-        eq(forall([t], not_(is_missing(SENDER, t))), clocks.IN_TURN),
-        eq(counted(required), OF_STATE.required(k, t, d)),
+        eq(IS_DUE, clocks.DELIVERABLE),
+        eq(IS_DUE, network.DELIVERABLE),
+        eq(forall([t], not_(is_missing(SENDER, t))), clocks.IN_FIFO_ORDER),
+        eq(expand_sets(required), STATE_PAST.required(k, t, d)),
         *(implies(is_last, part) for part in f.conjuncts(clocks.last_missing(k, t))),
     ]
-    assert underived("receive", "multicast", goals) == []
+    assert underived_goals("receive", "multicast", goals) == []

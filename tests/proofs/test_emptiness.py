@@ -12,7 +12,7 @@ from collections.abc import Iterable
 import pytest
 import z3
 
-from precede.proofs.catalog import CLAIMS
+from precede.proofs.catalog import THEOREMS
 from precede.proofs.conditions import Condition
 from precede.proofs.steps import ALL_STEPS
 
@@ -50,17 +50,17 @@ def test_a_condition_with_contradictory_hypotheses_is_found():
 
 
 @pytest.mark.sweep("C-KS-T8", "C-KS-C2", "H-COVER")
-@pytest.mark.parametrize("id", [claim.id for claim in CLAIMS])
-def test_no_condition_of_a_claim_is_empty(id):
+@pytest.mark.parametrize("id", [claim.id for claim in THEOREMS])
+def test_no_condition_of_a_claim_is_vacuous(id):
     assert empty(claim_of(id).conditions(ALL_STEPS), SHORT) == []
 
 
 @pytest.mark.sweep
-def test_no_condition_is_empty():
-    inductions = {one.name: one for claim in CLAIMS for one in claim.rests_on}
-    own = (condition for claim in CLAIMS for condition in claim.conditions(ALL_STEPS))
+def test_no_condition_of_any_claim_or_induction_is_vacuous():
+    inductions = {one.name: one for claim in THEOREMS for one in claim.rests_on}
+    own = (condition for claim in THEOREMS for condition in claim.conditions(ALL_STEPS))
     assert empty([*own, *(c for one in inductions.values() for c in one.conditions())], LONG) == []
 
 
 def claim_of(id):
-    return next(claim for claim in CLAIMS if claim.id == id)
+    return next(claim for claim in THEOREMS if claim.id == id)

@@ -13,15 +13,18 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, note, seed, settings
 
 from cpython_comparison import compare_function, compare_model
-from precede.checker.symbolic.lifting.values import Outside
+from precede.checker.symbolic.lifting.values import Unsupported
 from python_programs import PRELUDE, buffer_models, function_source, functions
 
-KINDS = {"functions": (functions().map(function_source), compare_function), "models": (buffer_models(), compare_model)}
+GENERATORS = {
+    "functions": (functions().map(function_source), compare_function),
+    "models": (buffer_models(), compare_model),
+}
 
 
 def compare_programs(kind, examples, random_seed, seen):
     """Count the programs that are not in `seen`, those that are accepted, and the outcomes of their inputs."""
-    (programs, compare), counts = KINDS[kind], Counter()
+    (programs, compare), counts = GENERATORS[kind], Counter()
 
     @seed(random_seed)
     @settings(
@@ -35,7 +38,7 @@ def compare_programs(kind, examples, random_seed, seen):
         note(source.removeprefix(PRELUDE))
         try:
             outcomes = compare(source, Random(random_seed + source))
-        except Outside:
+        except Unsupported:
             counts.update(programs=1)
         else:
             compared = outcomes["equal"] + outcomes["error predicted"] > 0
@@ -59,7 +62,7 @@ def test_generated_loops_over_a_buffer_agree_with_cpython():
 @pytest.mark.sweep
 def test_many_generated_programs_agree_with_cpython(capsys):
     end = time.monotonic() + float(os.environ.get("PRECEDE_FUZZ_SECONDS", "30"))
-    first, totals, seen = os.environ.get("PRECEDE_FUZZ_SEED", "1"), {kind: Counter() for kind in KINDS}, set()
+    first, totals, seen = os.environ.get("PRECEDE_FUZZ_SEED", "1"), {kind: Counter() for kind in GENERATORS}, set()
     for batch in count():
         for kind, examples in (("functions", 400), ("models", 8)):
             totals[kind] += compare_programs(kind, examples, f"{first}.{batch}", seen)

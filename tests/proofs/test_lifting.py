@@ -12,34 +12,44 @@ import pytest
 
 from precede.checker.symbolic.lifting import shapes
 from precede.checker.symbolic.lifting import terms as f
-from precede.checker.symbolic.lifting.concrete import Reader, tabulate
-from precede.checker.symbolic.lifting.evaluation import World
+from precede.checker.symbolic.lifting.concrete import ValueReader, tabulate
+from precede.checker.symbolic.lifting.evaluation import Interpretation
 from precede.checker.symbolic.lifting.groups import MEMBER, group
 from precede.checker.symbolic.lifting.loops import Interpreter
-from precede.checker.symbolic.lifting.operator_axioms import axioms_of
+from precede.checker.symbolic.lifting.operator_axioms import operator_axioms
 from precede.checker.symbolic.lifting.shapes import Entries, Fields, Fixed, Scalar, Vector
-from precede.checker.symbolic.lifting.solver import decide, valid
-from precede.checker.symbolic.lifting.values import Outside
+from precede.checker.symbolic.lifting.solver import check_implication, is_valid
+from precede.checker.symbolic.lifting.values import Unsupported
 
 NUMBER, PROCESS = Scalar(f.INT), Scalar(f.PROCESS)
 VECTOR = Vector(tuple, NUMBER)
 PAIRS = Entries(frozenset, Fields(tuple, (PROCESS, NUMBER)))
 ARGUMENTS = Fields(
-    tuple, (Fixed(f.COUNT), PROCESS, PROCESS, VECTOR, VECTOR, Vector(tuple, VECTOR), Entries(frozenset, PROCESS), PAIRS)
+    tuple,
+    (
+        Fixed(f.PROCESS_COUNT),
+        PROCESS,
+        PROCESS,
+        VECTOR,
+        VECTOR,
+        Vector(tuple, VECTOR),
+        Entries(frozenset, PROCESS),
+        PAIRS,
+    ),
 )
 
 
-def lifted(tmp_path, body):
+def execute_symbolically(tmp_path, body):
     (tmp_path / "code.py").write_text(
         "import operator\ndef code(n, i, j, V, W, M, D, S):\n" + textwrap.indent(body, " ")
     )
     code, run = runpy.run_path(str(tmp_path / "code.py"))["code"], Interpreter()
-    value = run.call(code, list(shapes.generic(ARGUMENTS, "in").items), {})
-    shape = shapes.shape_of(value)
-    return code, shape, {c.symbol: c.value for c in shapes.cells(shape, value, "out", run.need)}, run.obligations
+    value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
+    shape = shapes.infer_shape(value)
+    return code, shape, {c.symbol: c.value for c in shapes.to_cells(shape, value, "out", run.require)}, run.obligations
 
 
-def agreements(code, shape, cells, obligations, tries=40, numbers=range(-1, 4)):
+def count_agreements(code, shape, cells, obligations, tries=40, numbers=range(-1, 4)):
     """Count the random inputs that satisfy the obligations, asserting that the formulas match Python on each."""
     chance, count = Random(0), 0
     for _ in range(tries):
@@ -49,14 +59,14 @@ def agreements(code, shape, cells, obligations, tries=40, numbers=range(-1, 4)):
         D, S = (frozenset(x for x in of if chance.random() < 0.35) for of in (everyone, product(everyone, (-1, 1, 2))))
         arguments, tables = (n, *chance.choices(everyone, k=2), V, W, tuple(M), D, S), {}
         tabulate(ARGUMENTS, arguments, "in", tables)
-        world = World(n, numbers, tables, {})
-        if all(world.value(f.forall(list(o.formula.free), o.formula)) for o in obligations):
-            assert Reader(cells, world).read(shape, "out") == code(*arguments), arguments
+        world = Interpretation(n, numbers, tables, {})
+        if all(world.evaluate(f.forall(list(o.formula.free), o.formula)) for o in obligations):
+            assert ValueReader(cells, world).read(shape, "out") == code(*arguments), arguments
             count += 1
     return count
 
 
-UNDERSTOOD = [
+SUPPORTED = [
     "return (*V[: i - 1], 7, *W[i:]), V[: j - 1] + (i,) + V[j:]",
     "return tuple(zip(*M)), tuple(map(min, V, W)), max(V), min(W), max((t for k, t in S if k == i), default=-5)",
     "return V[i - 1] // 2, V[i - 1] % 3, abs(W[j - 1]), V[i - 1] or 9, V[i - 1] and 9, i < j <= 3, V == W",
@@ -164,20 +174,20 @@ REFUSED = {
 }
 
 
-@pytest.mark.parametrize("body", UNDERSTOOD)
-def test_the_formulas_give_the_answer_of_python(tmp_path, body):
-    assert agreements(*lifted(tmp_path, body)) == 40
+@pytest.mark.parametrize("body", SUPPORTED)
+def test_the_formulas_give_the_result_of_python(tmp_path, body):
+    assert count_agreements(*execute_symbolically(tmp_path, body)) == 40
 
 
 @pytest.mark.parametrize("body", MAY_FAIL)
-def test_what_may_fail_is_left_to_the_proof(tmp_path, body):
-    assert 0 < agreements(*lifted(tmp_path, body)) < 40
+def test_code_that_may_raise_yields_an_obligation(tmp_path, body):
+    assert 0 < count_agreements(*execute_symbolically(tmp_path, body)) < 40
 
 
 @pytest.mark.parametrize("body", REFUSED)
-def test_what_cannot_be_translated_exactly_is_refused(tmp_path, body):
-    with pytest.raises(Outside, match=REFUSED[body]):
-        lifted(tmp_path, body)
+def test_code_without_an_exact_translation_is_refused(tmp_path, body):
+    with pytest.raises(Unsupported, match=REFUSED[body]):
+        execute_symbolically(tmp_path, body)
 
 
 def random_program(chance):
@@ -226,8 +236,10 @@ def test_random_programs_are_translated_exactly_or_refused(tmp_path, count):
     for seed in range(count):
         (folder := tmp_path / str(seed)).mkdir()
         try:
-            agreed += agreements(*lifted(folder, random_program(Random(seed))), 25, range(-8, 12)) > 0
-        except Outside:
+            agreed += (
+                count_agreements(*execute_symbolically(folder, random_program(Random(seed))), 25, range(-8, 12)) > 0
+            )
+        except Unsupported:
             continue
         except AssertionError:
             pytest.fail(random_program(Random(seed)))
@@ -237,27 +249,29 @@ def test_random_programs_are_translated_exactly_or_refused(tmp_path, count):
 def test_z3_reads_the_operators_as_python_does():
     x, y = f.fresh(f.INT), f.fresh(f.INT)
     for op, wanted in {"+": -4, "-": -10, "*": -21, "div": -3, "mod": 2, "max": 3, "min": -7}.items():
-        assert valid(f.implies(f.eq(x, f.constant(-7)), f.eq(f.arithmetic(op, x, f.constant(3)), f.constant(wanted))))
+        assert is_valid(
+            f.implies(f.eq(x, f.constant(-7)), f.eq(f.arithmetic(op, x, f.constant(3)), f.constant(wanted)))
+        )
     member = f.Symbol("member", (f.INT,), f.BOOL)
     top = f.greatest(y, member(y))
-    assert valid(f.implies(member(x), f.and_(member(top), f.le(x, top))))
-    assert decide((), member(top), work=10**5).follows is False
-    assert decide((), f.implies(member(x), member(top)), work=1).follows is None
+    assert is_valid(f.implies(member(x), f.and_(member(top), f.le(x, top))))
+    assert check_implication((), member(top), resource_limit=10**5).follows is False
+    assert check_implication((), f.implies(member(x), member(top)), resource_limit=1).follows is None
 
 
 def test_the_axioms_of_sums_groups_and_numbers_are_true_of_random_values():
     p, q, x = f.fresh(f.PROCESS), f.fresh(f.PROCESS), f.fresh(f.INT)
     M, chance = f.Symbol("M", (f.PROCESS, f.PROCESS), f.INT), Random(0)
     test = f.lt(x, M(p, q))
-    operators = [f.total([p], M(p, q)), f.total([p], f.ite(test, f.ONE, f.ZERO)), f.numbered(x), group(p, test)]
-    axioms = [axiom for term in operators for axiom in axioms_of(term)]
+    operators = [f.sum_([p], M(p, q)), f.sum_([p], f.ite(test, f.ONE, f.ZERO)), f.process_of(x), group(p, test)]
+    axioms = [axiom for term in operators for axiom in operator_axioms(term)]
     assert len(axioms) == 9
     for n in (1, 2, 3, 4) * 10:
         table = {at: chance.randint(-1, 2) for at in product(range(1, n + 1), repeat=2)}
-        assert all(map(World(n, range(-2, 6), {M: table}, {}).value, axioms))
+        assert all(map(Interpretation(n, range(-2, 6), {M: table}, {}).evaluate, axioms))
 
 
 def test_a_quantifier_over_many_variables_finds_the_members_of_a_group():
     g, p, q = map(f.fresh, (f.GROUP, f.PROCESS, f.PROCESS))
     two = f.exists([g, p, q], f.and_(MEMBER(g, p), MEMBER(g, q), f.not_(f.eq(p, q))))
-    assert [World(n, [0], {}, {}).value(two) for n in (1, 2)] == [False, True]
+    assert [Interpretation(n, [0], {}, {}).evaluate(two) for n in (1, 2)] == [False, True]

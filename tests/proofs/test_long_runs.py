@@ -14,7 +14,7 @@ from precede import prove
 from precede.checker import formats
 from precede.checker.calls import ModelCalls
 from precede.checker.errors import ModelError
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.run import Run
 from precede.checker.symbolic.induction import theorem
 from precede.checker.symbolic.long_runs import run_long
@@ -25,7 +25,7 @@ from precede.checker.symbolic.long_runs.workloads import random_traffic
 from precede.models.bss import BSS
 from precede.models.ks import KS
 from provable_loops import Walrus
-from slow_cases import quick
+from slow_cases import sweep_except
 
 CASES = Path(__file__).parent.parent / "cases" / "prove"
 PROVED = [
@@ -37,9 +37,9 @@ PROVED = [
 BITS = 11
 
 
-def runs_of(model, effort=100, **options):
+def run_long_on(model, effort=100, **options):
     """Make the long runs of a model. The default effort is so high that machine speed does not matter."""
-    question = ask(model, **options)
+    question = build_problem(model, **options)
     return run_long(question.calls, question.properties, effort)
 
 
@@ -49,20 +49,20 @@ def runs_of(model, effort=100, **options):
     ("b4_reversed_batch", "CausalOrder"), ("b5_stale_filter", "CausalOrder"), ("b8_mode_after_loop", "CausalOrder"),
 ])  # fmt: skip
 def test_bugs_beyond_the_small_bound_are_exposed(case, violated):
-    assert runs_of(f"{CASES / case}.py:M").violation.item == violated
+    assert run_long_on(f"{CASES / case}.py:M").violation.item == violated
 
 
 @pytest.mark.parametrize(("case", "line"), [("a3_replace_namedtuple", 23), ("a5_reversed_set", 21)])
 def test_a_late_exception_is_an_error_of_the_model(case, line):
     tracer = sys.gettrace()
     with pytest.raises(ModelError, match=rf"receive raised TypeError.*{case}.py, line {line}\), in a long run of 7"):
-        runs_of(f"{CASES / case}.py:M")
+        run_long_on(f"{CASES / case}.py:M")
     assert sys.gettrace() is tracer
 
 
-@pytest.mark.parametrize("name", quick(PROVED, {"synchronous", "cykas"}))
+@pytest.mark.parametrize("name", sweep_except(PROVED, {"synchronous", "cykas"}))
 def test_a_proved_model_raises_no_alarm(name):
-    found = runs_of(name, effort=1)
+    found = run_long_on(name, effort=1)
     assert found.violation is None and {run.stopped for run in found.runs} <= {None, "time budget"}
 
 
@@ -112,7 +112,7 @@ class Unreached(BSS):
     (Repeating, "Integrity", "random traffic", 7), (Forgetful, "Minimality", "random traffic", 7),
 ])  # fmt: skip
 def test_the_runs_grow_with_the_constants_and_check_each_property(model, violated, workload, processes):
-    found = runs_of(model)
+    found = run_long_on(model)
     assert (found.violation.item, *found.runs[-1][:2]) == (violated, workload, processes)
 
 
@@ -120,18 +120,18 @@ def test_the_runs_grow_with_the_constants_and_check_each_property(model, violate
     lambda state: max(state.V) < 700, lambda packet: max(packet.control) < 256, lambda past: len(past.sent) < 100,
 ])  # fmt: skip
 def test_a_property_of_the_user_is_checked(wanted):
-    assert runs_of("bss", properties=[wanted]).violation.item.function is wanted
+    assert run_long_on("bss", properties=[wanted]).violation.item.function is wanted
 
 
 def test_the_counting_of_labels_adds_no_constants():
-    assert ModelCode([ask("ks").calls.model]).constants <= ModelCode([KS()]).constants | {0, 1}
+    assert ModelCode([build_problem("ks").calls.model]).constants <= ModelCode([KS()]).constants | {0, 1}
 
 
-def test_what_was_not_reached_is_reported():
-    found = runs_of(Unreached)
+def test_unreached_constants_and_lines_are_reported():
+    found = run_long_on(Unreached)
     assert (found.violation, found.constants_beyond) == (None, [2**32])
     assert found.never_ran[__file__] == [inspect.getsourcelines(Unreached.is_next)[1] + 2]
-    assert {run.stopped for run in runs_of("bss", effort=0).runs} == {"time budget"}
+    assert {run.stopped for run in run_long_on("bss", effort=0).runs} == {"time budget"}
 
 
 @pytest.mark.parametrize(("name", "channel"), [
@@ -139,7 +139,7 @@ def test_what_was_not_reached_is_reported():
     ("sa", None), ("centralised", None), ("synchronous", None), ("gk", None),
 ])  # fmt: skip
 def test_the_reference_semantics_allows_the_run_and_agrees_on_causal_order(name, channel):
-    question = ask(name, processes=4, channel=channel)
+    question = build_problem(name, processes=4, channel=channel)
     simulator, is_wrong = Simulator(question.calls, 4, ["CausalOrder"], lambda: None), False
     try:
         simulator.start()
@@ -156,7 +156,7 @@ def test_the_reference_semantics_allows_the_run_and_agrees_on_causal_order(name,
 
 
 def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):
-    monkeypatch.setattr(theorem._Attempt, "_induction", lambda self, way, samples: (self.outcome.names, []))
+    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda self, way, samples: (self.outcome.names, []))
     found = prove(Crowded, sends=2, effort=100, trace=tmp_path / "trace.json")
     assert (found.verdict, found.exit_code) == ("violated", 12) and (tmp_path / "trace.json").exists()
     assert "in a long run (random traffic) of 22 processes" in str(found) and found.explanation in str(found)

@@ -4,15 +4,15 @@ import inspect
 from collections import Counter, defaultdict
 
 import pytest
-from test_own_mutants import follows, mutants, source_of, with_ending_loops
+from test_own_mutants import is_implied, mutants, source_of, with_bounded_loops
 
 import provable_loops
 from precede import check, prove
 from precede.checker.errors import ModelError
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.symbolic.induction.network_conditions import NetworkConditions
-from precede.checker.symbolic.lifting.looping import lift_with_loops
-from precede.checker.symbolic.lifting.values import Outside
+from precede.checker.symbolic.lifting.looping import translate_with_loops
+from precede.checker.symbolic.lifting.values import Unsupported
 from precede.models.catalog import CATALOG
 
 RARE_BUGS = {
@@ -51,11 +51,16 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
 
     def is_proved(text, wanted):
         bounds = found.question.bounds
-        conditions = NetworkConditions(lift_with_loops(ask(written(text)).calls.model, bounds.dests), bounds)
+        conditions = NetworkConditions(
+            translate_with_loops(build_problem(written(text)).calls.model, bounds.dests), bounds
+        )
         goals = [goal for each in dict.fromkeys([wanted, "CausalOrder"]) for goal in conditions.goals[each]]
         return all(
-            any(follows(conditions, one, some) for some in uses.get((one.step, one.text), [found.invariant]))
-            for one in [*goals, *(kept for fact in found.invariant for kept in conditions.keeping(fact))]
+            any(is_implied(conditions, one, some) for some in uses.get((one.step, one.text), [found.invariant]))
+            for one in [
+                *goals,
+                *(kept for fact in found.invariant for kept in conditions.preservation_conditions(fact)),
+            ]
         )
 
     assert is_proved(source, "Delivery")
@@ -63,13 +68,13 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
         assert source.count(old) == 1 and not is_proved(source.replace(old, new), wanted), new
     for change, text in mutants(source):
         if inspect.getsource(original) not in text:
-            ending = with_ending_loops(text)
+            ending = with_bounded_loops(text)
             try:
                 result = check(written(ending), sends=3, engine="states", max_states=20_000)
                 for wanted in [each for each, one in result.properties.items() if one.verdict == "violated"][:1]:
                     assert not is_proved(text, wanted), change
                     counts["refuted and not proved"] += 1
-            except (ModelError, Outside) as error:
+            except (ModelError, Unsupported) as error:
                 counts[type(error).__name__] += 1
     print(name, dict(counts))
     assert counts["refuted and not proved"] > 0

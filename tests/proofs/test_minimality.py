@@ -21,40 +21,40 @@ from precede.checker.errors import UsageError
 from precede.checker.loading import load_model
 from precede.checker.result import ReceiveEvent, SendEvent
 from precede.checker.run import Run
-from precede.checker.symbolic.minimal import Recorder, by_past, minimal
+from precede.checker.symbolic.minimal import Recorder, check_minimality, group_by_past
 from precede.proofs.minimal_continuations import Continuations
-from precede.proofs.minimal_cut import Cut, Move, Observer, Sending
-from precede.proofs.minimal_facts import Holder
+from precede.proofs.minimal_cut import Cut, Move, Observer, SentMessage
+from precede.proofs.minimal_facts import FactMinimiser
 
-TWO = Bounds(3, 2)
+TWO_SENDS = Bounds(3, 2)
 
 
-def calls(model="ks", *readings, bounds=TWO):
+def calls(model="ks", *readings, bounds=TWO_SENDS):
     return ModelCalls(load_model(model, readings), bounds)
 
 
 @cache
-def found(model="ks", *readings):
-    return minimal(calls(model, *readings), TWO)
+def minimality_result(model="ks", *readings):
+    return check_minimality(calls(model, *readings), TWO_SENDS)
 
 
 @cache
-def holders():
+def distinct_pasts():
     """Return the causal pasts of all states and copies of KS with two sends, up to renaming of processes."""
     from precede.checker.engine import explore
 
     recorder = Recorder(calls())
-    explore(calls(), TWO, recorder.properties)
-    return [group[0][0].cut for group in by_past(recorder.found).values()]
+    explore(calls(), TWO_SENDS, recorder.properties)
+    return [group[0][0].cut for group in group_by_past(recorder.found).values()]
 
 
 @cache
 def optima():
-    return [(cut, Holder(cut, 1).optimum()) for cut in holders()]
+    return [(cut, FactMinimiser(cut, 1).find_optimum()) for cut in distinct_pasts()]
 
 
-def test_ks_has_in_every_state_and_copy_the_smallest_set_that_is_enough_and_it_is_the_only_one():
-    ks = found()
+def test_every_state_and_copy_of_ks_has_the_unique_smallest_sufficient_set():
+    ks = minimality_result()
     assert (ks.verdict, ks.exit_code, ks.not_unique, ks.not_required, ks.wrong) == ("holds", 0, 0, 0, {})
     assert (ks.held, ks.decided) == ({"states": 219, "copies": 96}, {"states": 219, "copies": 96})
     assert ks.pasts == ks.pasts_decided == 55
@@ -63,33 +63,33 @@ def test_ks_has_in_every_state_and_copy_the_smallest_set_that_is_enough_and_it_i
     assert max(ks.lengths) == 4
 
 
-def test_no_algorithm_at_all_can_do_without_a_fact_of_a_state():
-    assert found().indistinguishable == {"states": 258, "copies": 42}
+def test_every_algorithm_needs_each_fact_of_a_state():
+    assert minimality_result().indistinguishable == {"states": 258, "copies": 42}
 
 
 @pytest.mark.sweep
-def test_so_it_is_with_three_messages():
-    ks = minimal(calls(bounds=Bounds(3, 3)), Bounds(3, 3))
+def test_ks_is_minimal_with_three_messages():
+    ks = check_minimality(calls(bounds=Bounds(3, 3)), Bounds(3, 3))
     assert (ks.verdict, ks.not_unique, ks.not_required) == ("holds", 0, 0)
     assert (ks.held, ks.needed) == ({"states": 2340, "copies": 876}, {"states": 3306, "copies": 774})
     assert ks.indistinguishable == {"states": 3306, "copies": 576}
 
 
 @pytest.mark.sweep
-def test_so_it_is_for_four_processes_and_with_two_more_sends():
-    four = minimal(calls(bounds=Bounds(4, 2)), Bounds(4, 2))
+def test_ks_is_minimal_with_four_processes_and_with_longer_continuations():
+    four = check_minimality(calls(bounds=Bounds(4, 2)), Bounds(4, 2))
     assert (four.verdict, four.not_unique, four.not_required) == ("holds", 0, 0)
-    assert minimal(calls(), TWO, more=2).verdict == "holds"
+    assert check_minimality(calls(), TWO_SENDS, more=2).verdict == "holds"
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("model", ["jang", "oracle"])
-def test_so_it_is_for_other_optimal_algorithms(model):
-    assert found(model).verdict == "holds" and found(model).needed == found().needed
+def test_the_other_optimal_algorithms_are_minimal(model):
+    assert minimality_result(model).verdict == "holds" and minimality_result(model).needed == minimality_result().needed
 
 
 def test_a_missing_fact_is_found_with_a_continuation_that_goes_wrong():
-    broken = found("ks", "KS-6c")
+    broken = minimality_result("ks", "KS-6c")
     assert (broken.verdict, broken.exit_code, list(broken.wrong)) == ("violated", 12, ["missing"])
     assert broken.wrong_holders["missing"] == 9 and broken.disordered == 9
     assert broken.wrong["missing"].explanation == (
@@ -100,24 +100,26 @@ def test_a_missing_fact_is_found_with_a_continuation_that_goes_wrong():
 
 @pytest.mark.sweep
 def test_a_redundant_fact_is_found():
-    broken = found("ks", "KS-10b")
+    broken = minimality_result("ks", "KS-10b")
     assert (broken.verdict, list(broken.wrong), broken.wrong_holders["redundant"]) == ("violated", ["redundant"], 18)
     assert "holds the fact that 1.1 must still reach 3; without it nothing" in broken.wrong["redundant"].explanation
 
 
 @pytest.mark.sweep
 def test_an_algorithm_without_facts_misses_all_of_them():
-    assert found("null").wrong_holders["missing"] == sum(size for facts, size in found("null").sizes.items() if facts)
+    assert minimality_result("null").wrong_holders["missing"] == sum(
+        size for facts, size in minimality_result("null").sizes.items() if facts
+    )
 
 
-def test_a_model_that_says_nothing_of_facts_is_refused():
+def test_a_model_that_declares_no_facts_is_refused():
     with pytest.raises(UsageError, match="does not say what its control information asserts"):
-        minimal(calls("rst"), TWO)
+        check_minimality(calls("rst"), TWO_SENDS)
 
 
-def test_a_model_that_never_sends_has_no_facts_to_judge(tmp_path):
+def test_a_model_that_never_sends_is_incomplete(tmp_path):
     (tmp_path / "mute.py").write_text(MUTE)
-    mute = minimal(calls(f"{tmp_path}/mute.py:Mute"), TWO)
+    mute = check_minimality(calls(f"{tmp_path}/mute.py:Mute"), TWO_SENDS)
     assert (mute.verdict, mute.exit_code) == ("incomplete", 3)
     assert mute.stopped.startswith("nothing was judged: no message was ever sent")
 
@@ -147,12 +149,12 @@ class Mute(Model):
 
 @pytest.mark.sweep
 def test_a_sample_is_incomplete_and_the_same_for_one_seed():
-    first, again, other = (minimal(calls(), TWO, sample=10, seed=seed) for seed in (1, 1, 2))
+    first, again, other = (check_minimality(calls(), TWO_SENDS, sample=10, seed=seed) for seed in (1, 1, 2))
     assert (first.verdict, first.exit_code, first.pasts_decided) == ("incomplete", 3, 10)
     assert first.needed == again.needed and first.needed != other.needed
 
 
-def learns_it_otherwise(cut, fact):
+def is_learned_elsewhere(cut, fact):
     """Whether the copy's destination always knows the fact by the time it may deliver the copy: it knows it already, or
     must first deliver a message that carries it."""
     if cut.copy is None:
@@ -164,22 +166,22 @@ def learns_it_otherwise(cut, fact):
 
 
 @pytest.mark.sweep
-def test_what_a_copy_carries_is_needed_by_any_algorithm_unless_its_destination_learns_it_otherwise():
+def test_every_algorithm_needs_a_carried_fact_unless_it_is_learned_elsewhere():
     for cut, optimum in optima():
         for dropped in optimum.dropped:
-            assert dropped.indistinguishable is not learns_it_otherwise(cut, dropped.fact)
+            assert dropped.indistinguishable is not is_learned_elsewhere(cut, dropped.fact)
 
 
 @pytest.mark.sweep
-def test_every_set_without_a_required_fact_goes_wrong_and_every_set_with_all_of_them_does_not():
+def test_a_set_of_facts_suffices_exactly_if_it_has_all_required_ones():
     chosen = random.Random(0)
-    for cut in holders():
+    for cut in distinct_pasts():
         holder = Continuations(cut, 1)
-        some = frozenset(fact for fact in cut.possible if chosen.random() < 0.7)
-        assert (holder.violating(some, shortest=False) is None) is (some >= cut.required)
+        some = frozenset(fact for fact in cut.candidate_facts if chosen.random() < 0.7)
+        assert (holder.find_violation(some, shortest=False) is None) is (some >= cut.required)
 
 
-def test_the_observer_keeps_just_what_is_required():
+def test_the_observer_keeps_exactly_the_required_facts():
     chosen = random.Random(1)
     for _ in range(100):
         observer = Observer(Cut(3, 1, frozenset(), frozenset()), frozenset())
@@ -189,20 +191,20 @@ def test_the_observer_keeps_just_what_is_required():
             p = chosen.randint(1, 3)
             if ready and chosen.random() < 0.7:
                 copy = p_copy = chosen.choice(ready)
-                assert observer.is_right(copy)
+                assert observer.is_in_order(copy)
                 observer.receive(copy)
                 p = p_copy[1]
                 delivered[p] |= {copy} | sends[copy[0]].delivered
             else:
                 before = observer.states[p].known
                 dests = frozenset(chosen.sample(sorted({1, 2, 3} - {p}), chosen.randint(1, 2)))
-                sends[observer.send(p, dests)] = Sending(dests, before, frozenset(delivered[p]))
+                sends[observer.send(p, dests)] = SentMessage(dests, before, frozenset(delivered[p]))
             known = observer.states[p].known
             cut = Cut(3, p, frozenset((m, s) for m, s in sends.items() if m in known), frozenset(delivered[p]))
             assert observer.states[p].facts == cut.required
 
 
-def realised(cut):
+def run_to_cut(cut):
     """Return a run of KS that consists of the events of `cut`."""
     run = Run(calls(bounds=Bounds(3, 4)), Bounds(3, 4))
     todo = [*sorted(cut.sent), *sorted(cut.delivered)]
@@ -225,24 +227,24 @@ def may_happen(cut, event, todo):
     return message not in todo and not later and not earlier
 
 
-def without(entries, fact):
+def remove_fact(entries, fact):
     """LOG or O_M without a destination of one of its entries."""
     message, d = fact
     return frozenset((m, dests - {d} if m == message else dests) for m, dests in entries)
 
 
-def drop(run, cut, fact):
+def drop_fact(run, cut, fact):
     """KS-33: drop the fact in LOG (a), or on the one copy (b)."""
     if cut.copy is None:
         local = run.locals[cut.at]
-        run.locals[cut.at] = local._replace(state=local.state._replace(LOG=without(local.state.LOG, fact)))
+        run.locals[cut.at] = local._replace(state=local.state._replace(LOG=remove_fact(local.state.LOG, fact)))
         return
     number, transit = next((n, t) for n, t in run.in_transit.items() if t.copy == cut.copy)
-    packet = transit.packet._replace(control=without(transit.packet.control, fact))
+    packet = transit.packet._replace(control=remove_fact(transit.packet.control, fact))
     run.in_transit[number] = transit._replace(packet=packet)
 
 
-def follow(run, moves):
+def apply_moves(run, moves):
     """Apply the moves; return the properties that the last one violates."""
     wrong = frozenset()
     for move in moves:
@@ -253,33 +255,33 @@ def follow(run, moves):
 
 
 @pytest.mark.sweep
-def test_ks_itself_goes_wrong_in_each_continuation_once_the_fact_is_dropped():
+def test_each_continuation_violates_causal_order_in_ks_without_the_fact():
     dropped = [(cut, one) for cut, optimum in optima() for one in optimum.dropped]
     assert len(dropped) == 55
     for cut, one in dropped:
-        run = realised(cut)
-        drop(run, cut, one.fact)
-        assert follow(run, one.continuation) == {"CausalOrder"}
+        run = run_to_cut(cut)
+        drop_fact(run, cut, one.fact)
+        assert apply_moves(run, one.continuation) == {"CausalOrder"}
 
 
 @pytest.mark.sweep
-def test_ks_itself_does_not_allow_these_continuations_as_it_is():
+def test_unmodified_ks_allows_none_of_the_continuations():
     from precede.checker.run import ImpossibleStep
 
     for cut, optimum in optima():
         for one in optimum.dropped:
             with pytest.raises(ImpossibleStep, match="delivery condition"):
-                follow(realised(cut), one.continuation)
+                apply_moves(run_to_cut(cut), one.continuation)
 
 
-def test_continuations_that_are_none_are_told_from_those_that_do_no_harm():
-    cut = Cut(3, 1, frozenset({((1, 1), Sending(frozenset({2}), frozenset(), frozenset()))}), frozenset())
+def test_impossible_continuations_are_distinguished_from_harmless_ones():
+    cut = Cut(3, 1, frozenset({((1, 1), SentMessage(frozenset({2}), frozenset(), frozenset()))}), frozenset())
     early = (Move(1, frozenset({2})), Move(2, taken=(1, 2)))
     assert cut.required == {((1, 1), 2)}
     assert Observer(cut, frozenset()).violates(early) is True
     assert Observer(cut, cut.required).violates(early) is None
     assert Observer(cut, cut.required).violates((early[0], Move(2, taken=(1, 1)), early[1])) is False
-    nobody = replace(cut, sends=frozenset({((1, 1), Sending(frozenset(), frozenset(), frozenset()))}))
+    nobody = replace(cut, sends=frozenset({((1, 1), SentMessage(frozenset(), frozenset(), frozenset()))}))
     assert nobody.required == frozenset() and Observer(nobody, frozenset()).violates(early) is False
 
 

@@ -6,16 +6,16 @@ import pytest
 
 import provable_loops
 import provable_protocols
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.symbolic.induction import network
-from precede.checker.symbolic.induction.clocks import AMOUNT, CLOCK
-from precede.checker.symbolic.induction.formula_steps import bindings
+from precede.checker.symbolic.induction.clocks import CLOCK, COUNT_TO
+from precede.checker.symbolic.induction.formula_steps import bind_solutions
 from precede.checker.symbolic.induction.network_conditions import NetworkConditions
-from precede.checker.symbolic.induction.network_samples import Observed, random_events
+from precede.checker.symbolic.induction.network_samples import Observer, random_events
 from precede.checker.symbolic.lifting import terms as f
 from precede.checker.symbolic.lifting.algorithm import DEST, NUMBER, SENDER
-from precede.checker.symbolic.lifting.looping import lift_with_loops
-from precede.checker.symbolic.lifting.protocol import lift_protocol
+from precede.checker.symbolic.lifting.looping import translate_with_loops
+from precede.checker.symbolic.lifting.protocol import translate_protocol
 from precede.models import Signal
 
 
@@ -29,19 +29,24 @@ class Chatty(provable_protocols.Numbers):
 
 def describes(conditions, step, world, after):
     """Whether the transition is enabled in the interpretation `world` and yields the tables `after`."""
-    given = [*network.called(conditions.protocol, step.handler), *conditions.taken(step), *(x for _, x in step.carried)]
-    changes = {symbol: conditions.final(term) for symbol, term in conditions.steps[step].items()}
-    changed = [s for s in {*changes, *after} if s not in conditions.originals and ".entry" not in s.name]
-    changed = [s for s in changed if s != network.OLDER or conditions.keeps_order]
+    given = [
+        *network.called(conditions.protocol, step.handler),
+        *conditions.step_hypotheses(step),
+        *(x for _, x in step.copy_constraints),
+    ]
+    changes = {symbol: conditions.finalise(term) for symbol, term in conditions.steps[step].items()}
+    changed = [s for s in {*changes, *after} if s not in conditions.redundant_fields and ".entry" not in s.name]
+    changed = [s for s in changed if s != network.OLDER or conditions.is_fifo]
     for choice in step.handler.choices:
-        next(bindings(world, choice.names, choice.formula))
+        next(bind_solutions(world, choice.names, choice.formula))
     return any(
         all(
-            world.value(changes.get(s, s(*s.axes)), dict(zip(s.axes, at, strict=True))) == after.get(s, {}).get(at, 0)
+            world.evaluate(changes.get(s, s(*s.axes)), dict(zip(s.axes, at, strict=True)))
+            == after.get(s, {}).get(at, 0)
             for s in changed
             for at in product(*(world.domains[sort] for sort in s.takes))
         )
-        for _ in bindings(world, (*step.move.bound, network.MORE), conditions.final(f.and_(*given)))
+        for _ in bind_solutions(world, (*step.move.bound, network.SEVERAL_REMAIN), conditions.finalise(f.and_(*given)))
     )
 
 
@@ -53,26 +58,26 @@ def describes(conditions, step, world, after):
     pytest.param(provable_loops.Window, {}, marks=pytest.mark.sweep),
 ])  # fmt: skip
 def test_each_step_of_a_run_is_a_transition(model, options):
-    question = ask(model, sends=5, **options)
-    lift = lift_with_loops if model is provable_loops.Window else lift_protocol
+    question = build_problem(model, sends=5, **options)
+    lift = translate_with_loops if model is provable_loops.Window else translate_protocol
     conditions = NetworkConditions(lift(question.calls.model, question.bounds.dests), question.bounds)
     used = set()
     for seed in range(3):
-        observed = Observed(question.calls.loaded, conditions.protocol, question.bounds)
+        observed = Observer(question.calls.loaded, conditions.protocol, question.bounds)
         for event in random_events(observed, seed):
-            before, taken, after = observed.copied(), observed.take(event), observed.tables()
-            world = before.world(event.process, taken.taken or taken.message)
+            before, taken, after = observed.fork(), observed.take(event), observed.tabulate_state()
+            world = before.interpret_call(event.process, taken.taken or taken.message)
             timeless = {
                 s: x
                 for s, x in after.items()
-                if s in (DEST, CLOCK, AMOUNT, network.BY) or s.name.startswith("all control")
+                if s in (DEST, CLOCK, COUNT_TO, network.TRANSMITTER) or s.name.startswith("all control")
             }
-            world.tables |= before.tables() | timeless
+            world.tables |= before.tabulate_state() | timeless
             for message in taken.delivered:
                 world.variables |= {SENDER: message.sender, NUMBER: message.number}
-            handler, delivers = before.handler(event, taken.taken), bool(taken.delivered)
+            handler, delivers = before.find_handler(event, taken.taken), bool(taken.delivered)
             steps = [step for step in conditions.steps if step.handler is handler and step.delivers == delivers]
             fitting = {step for step in steps if describes(conditions, step, world, after)}
-            assert fitting and all(map(world.value, conditions.basics.values())), (seed, event)
+            assert fitting and all(map(world.evaluate, conditions.basics.values())), (seed, event)
             used |= fitting
     assert used == {step for step in conditions.steps if step.handler.name != "start"}

@@ -6,8 +6,8 @@ A proof may treat the rebuilt value as part of the copy only if the receiver is 
 import pytest
 
 from precede import prove
-from precede.checker.symbolic.lifting.differences import with_rebuilt_values
-from precede.checker.symbolic.lifting.protocol import lift_protocol
+from precede.checker.symbolic.lifting.differences import add_decoded_values
+from precede.checker.symbolic.lifting.protocol import translate_protocol
 from provable_groups import GroupsAll
 from provable_habits import ChangedOnly, Rebuilt
 
@@ -35,7 +35,7 @@ class ReadsAnotherChannel(Rebuilt):
     (ReadsAnotherChannel, "fifo-delivery", False),
 ])  # fmt: skip
 def test_the_value_must_depend_on_the_copies_of_its_channel_alone(model, channel, is_extended):
-    found = with_rebuilt_values(model(), lift_protocol(model(), "multicast"), "multicast", channel)
+    found = add_decoded_values(model(), translate_protocol(model(), "multicast"), "multicast", channel)
     assert (found is not None) == is_extended
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from precede import prove
 from precede.checker.symbolic.induction.event_clocks import counts_events
-from precede.checker.symbolic.lifting.algorithm import lift
+from precede.checker.symbolic.lifting.algorithm import translate_direct
 from precede.models import Model, Step
 from precede.models.ses import SES
 from provable_counters import copies
@@ -45,7 +45,7 @@ class Numbering(Stamps):
 
 
 def test_messages_are_numbered_as_events_only_if_the_model_cannot_notice():
-    assert [counts_events(lift(x)) for x in (Stamps(), SES(ticks="b"), SES(), Numbering())] == [
+    assert [counts_events(translate_direct(x)) for x in (Stamps(), SES(ticks="b"), SES(), Numbering())] == [
         True,
         True,
         False,
@@ -57,5 +57,5 @@ def test_messages_are_numbered_as_events_only_if_the_model_cannot_notice():
 @pytest.mark.parametrize(("model", "verdict"), [
     (SES(ticks="b"), "proved"), (Stamps, "proved"), (Numbering, "proved"), (Wrapping, "open"),
 ])  # fmt: skip
-def test_the_verdicts(model, verdict):
+def test_correct_event_clocks_are_proved_and_a_wrapping_one_is_not(model, verdict):
     assert prove(model).verdict == verdict

@@ -10,7 +10,7 @@ import provable_sets
 from precede import prove
 from precede.models import Model
 
-FORMS = {
+VARIANTS = {
     name: form
     for module in (provable_counters, provable_sets, provable_logs, provable_groups, provable_habits)
     for name, form in vars(module).items()
@@ -19,7 +19,7 @@ FORMS = {
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("name", FORMS)
-def test_every_form_is_proved(name):
-    found = prove(FORMS[name], sends=2)
+@pytest.mark.parametrize("name", VARIANTS)
+def test_every_coding_style_is_proved(name):
+    found = prove(VARIANTS[name], sends=2)
     assert found.proved, found

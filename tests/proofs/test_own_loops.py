@@ -10,18 +10,18 @@ import pytest
 import provable_loops as loops
 import provable_protocols
 from precede import prove
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.symbolic.induction import formula_steps, theorem
-from precede.checker.symbolic.induction.loop_conditions import ENDS, NONE_DUE
-from precede.checker.symbolic.induction.loop_samples import ObservedInTurns
+from precede.checker.symbolic.induction.loop_conditions import LOOP_TERMINATES, NONE_DELIVERABLE
+from precede.checker.symbolic.induction.loop_samples import IteratingObserver
 from precede.checker.symbolic.induction.network_samples import sample_protocol
 from precede.checker.symbolic.lifting import terms
-from precede.checker.symbolic.lifting.looping import lift_with_loops
-from precede.checker.symbolic.lifting.values import Outside
+from precede.checker.symbolic.lifting.looping import translate_with_loops
+from precede.checker.symbolic.lifting.values import Unsupported
 from precede.models import Step
 
 sweep = pytest.mark.sweep
-FORMS = [loops.Walrus, loops.Progress, loops.ForElse, loops.Helpers, loops.Batches, loops.Matrix]
+LOOP_STYLES = [loops.Walrus, loops.Progress, loops.ForElse, loops.Helpers, loops.Batches, loops.Matrix]
 REWRITTEN = [loops.Leftovers, loops.Positions, loops.Difference, loops.Popping]
 SAFE = ["CausalOrder", "Integrity"]
 
@@ -34,7 +34,7 @@ class Draining(provable_protocols.Inbox):
         return Step(state, (), delivered)
 
 
-def changed(folder, name, old, new):
+def write_mutant(folder, name, old, new):
     """Write the model `name` with `old` replaced by `new`; return its path and class."""
     own = inspect.getsource(getattr(loops, name))
     assert own.count(old) == 1
@@ -42,38 +42,38 @@ def changed(folder, name, old, new):
     return f"{folder / 'changed.py'}:{name}"
 
 
-def compared(model, spoil=lambda protocol: None):
-    question = ask(model)
-    spoil(protocol := lift_with_loops(question.calls.model, question.bounds.dests))
-    return sample_protocol(question.calls.loaded, protocol, question.bounds, print, [(3, 6), (3, 9)], ObservedInTurns)
+def compare_with_python(model, spoil=lambda protocol: None):
+    question = build_problem(model)
+    spoil(protocol := translate_with_loops(question.calls.model, question.bounds.dests))
+    return sample_protocol(question.calls.loaded, protocol, question.bounds, print, [(3, 6), (3, 9)], IteratingObserver)
 
 
-@pytest.mark.parametrize("model", FORMS)
-def test_each_step_of_python_is_a_move_followed_by_turns(model):
-    assert compared(model).calls > 30
+@pytest.mark.parametrize("model", LOOP_STYLES)
+def test_each_python_step_is_a_move_followed_by_iterations(model):
+    assert compare_with_python(model).calls > 30
 
 
 def test_a_wrong_order_of_the_copies_of_one_step_differs_from_python(monkeypatch):
-    assert compared(loops.Window).calls > 30
+    assert compare_with_python(loops.Window).calls > 30
     monkeypatch.setattr(formula_steps, "in_order", lambda move: terms.TRUE)
-    with pytest.raises(Outside, match="signal differ from Python"):
-        compared(loops.Window)
+    with pytest.raises(Unsupported, match="signal differ from Python"):
+        compare_with_python(loops.Window)
 
 
-def test_formulas_that_stop_after_one_turn_differ_from_python():
+def test_formulas_that_stop_after_one_iteration_differ_from_python():
     def spoil(protocol):
         for move in protocol.loops[0].moves:
-            move.then = None
+            move.next_loop = None
 
-    with pytest.raises(Outside, match="receive differ from Python"):
-        compared(loops.Walrus, spoil)
+    with pytest.raises(Unsupported, match="receive differ from Python"):
+        compare_with_python(loops.Walrus, spoil)
 
 
 @sweep
 @pytest.mark.parametrize(
-    "model", [*FORMS, *REWRITTEN, Draining, loops.Window, loops.Chained, "isolated-buffers", "hybrid-buffering"]
+    "model", [*LOOP_STYLES, *REWRITTEN, Draining, loops.Window, loops.Chained, "isolated-buffers", "hybrid-buffering"]
 )
-def test_every_form_is_proved(model):
+def test_every_loop_style_is_proved(model):
     found = prove(model, sends=2)
     assert found.proved and "Delivery" in found.properties, found
 
@@ -97,26 +97,26 @@ def test_every_form_is_proved(model):
     ("Positions", "if deliverable", "if i < 99 and deliverable", "by their positions"),
     ("Helpers", "(packet.message, *more)", "(*more, packet.message)", "another order"),
 ])  # fmt: skip
-def test_a_loop_that_is_not_the_sum_of_its_turns_is_refused(tmp_path, name, old, new, message):
-    with pytest.raises(Outside, match=rf"changed.py, line \d+: .*{message}"):
-        lift_with_loops(ask(changed(tmp_path, name, old, new)).calls.model, "broadcast")
+def test_a_loop_that_cannot_be_split_into_iterations_is_refused(tmp_path, name, old, new, message):
+    with pytest.raises(Unsupported, match=rf"changed.py, line \d+: .*{message}"):
+        translate_with_loops(build_problem(write_mutant(tmp_path, name, old, new)).calls.model, "broadcast")
 
 
 @sweep
 @pytest.mark.parametrize(("name", "old", "new", "proved", "named"), [
     ("Walrus", "(p, clock)]", "(p, clock) or p.message.number == 1000]", [], "as long as causal order demands"),
     ("Matrix", "max(sent[k][d], stamp[k][d])", "max(sent[k][d], stamp[k][d] % 256)", [], "lost at a turn"),
-    ("Progress", "    progress = True\n        return", "    progress = p.sender < 50\n        return", SAFE, NONE_DUE),
-    ("Helpers", "if not deliverable", "if packet.to == 50 or not deliverable", SAFE, NONE_DUE),
-    ("Walrus", "buffer -= {packet}", "if packet.to == 50: continue\n            buffer -= {packet}", SAFE, ENDS),
+    ("Progress", "    progress = True\n        return", "    progress = p.sender < 50\n        return", SAFE, NONE_DELIVERABLE),
+    ("Helpers", "if not deliverable", "if packet.to == 50 or not deliverable", SAFE, NONE_DELIVERABLE),
+    ("Walrus", "buffer -= {packet}", "if packet.to == 50: continue\n            buffer -= {packet}", SAFE, LOOP_TERMINATES),
     ("Walrus", "        while ready := [p for p in buffer if deliverable(p, clock)]:\n",
      "        turns = 0\n        while ready := [p for p in buffer if deliverable(p, clock) and turns < 100]:\n"
-     "            turns += 1\n", SAFE, NONE_DUE),
+     "            turns += 1\n", SAFE, NONE_DELIVERABLE),
     ("Batches", "buffer - {p}", "buffer - {p} if p.to < 50 else frozenset()", [], "stay as they are"),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(tmp_path, monkeypatch, name, old, new, proved, named):
     monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
-    found = prove(changed(tmp_path, name, old, new), sends=2, seeds=1)
+    found = prove(write_mutant(tmp_path, name, old, new), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
 
 
@@ -125,5 +125,5 @@ def test_a_bug_that_no_run_shows_leaves_the_theorem_open(tmp_path, monkeypatch, 
     "break", "continue", "waits = True; break", "waits = True; kept.append(letter); continue",
     "waits = letter.to > 1 or waits",
 ])  # fmt: skip
-def test_a_pass_through_a_queue_gives_what_python_gives(tmp_path, new):
-    assert compared(changed(tmp_path, "Window", "waits = True", new)).calls > 10
+def test_the_formulas_of_a_queue_scan_match_python(tmp_path, new):
+    assert compare_with_python(write_mutant(tmp_path, "Window", "waits = True", new)).calls > 10

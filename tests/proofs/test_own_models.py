@@ -27,7 +27,7 @@ def prove(capsys):
     return answer
 
 
-def test_vector_clocks_are_proved_with_what_they_mean(prove):
+def test_vector_clocks_are_proved_with_a_readable_invariant(prove):
     found = prove("bss")
     assert (found["verdict"], found["exit_code"], len(found["properties"])) == ("proved", 0, 3)
     assert [fact["text"] for fact in found["invariant"]] == [
@@ -44,7 +44,7 @@ def test_vector_clocks_are_proved_with_what_they_mean(prove):
     "bss --reading=BSS-5c --channel=fifo-delivery", "bss-groups", "ks-differences", "differential-clocks",
     "prs --reading=PRS-2b",
 ])  # fmt: skip
-def test_these_are_proved_without_help(prove, model):
+def test_correct_models_are_proved_without_hints(prove, model):
     found = prove(*model.split())
     assert found["verdict"] == "proved", (found["properties"], found["outside"], found["lost"])
 
@@ -82,7 +82,7 @@ def test_nothing_is_proved_without_a_send_or_without_time(prove):
 @pytest.mark.parametrize("stop", [TimeoutError, KeyboardInterrupt])
 def test_a_model_is_not_outside_the_subset_while_a_theory_is_left_to_try(prove, monkeypatch, stop):
     def approaches(*_):
-        yield theorem.Outside("the first theory does not fit")
+        yield theorem.Unsupported("the first theory does not fit")
         raise stop
 
     monkeypatch.setattr(theorem, "approaches", approaches)
@@ -96,7 +96,7 @@ def test_code_outside_the_subset_is_named_by_its_line(prove):
     assert "hash(state.DELIV)" in Path(found["outside"]["file"]).read_text().splitlines()[found["outside"]["line"] - 1]
 
 
-def test_a_fault_of_the_lifter_is_caught_by_the_comparison(prove, monkeypatch):
+def test_a_symbolic_execution_bug_is_caught_by_comparison_with_python(prove, monkeypatch):
     right = terms.arithmetic
     monkeypatch.setattr(terms, "arithmetic", lambda op, a, b: right(op.replace("max", "min"), a, b))
     assert "receive differ from Python" in prove("rst")["outside"]["what"]
@@ -111,20 +111,20 @@ def test_contradictory_axioms_prove_nothing(prove, monkeypatch):
 
 @sweep
 def test_a_false_invariant_is_caught_by_the_exploration(prove, monkeypatch):
-    false = search.Fact("state", terms.le(clocks.OF_STATE.known(clocks.ME), terms.ONE), "at most one send")
-    monkeypatch.setattr(theorem._Attempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
+    false = search.Conjunct("state", terms.le(clocks.STATE_PAST.known(clocks.ME), terms.ONE), "at most one send")
+    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
     found = prove("bss")
     assert found["verdict"] == "open" and "false in a run" in found["stopped"]
 
 
 @sweep
-def test_hints_say_what_no_template_does(prove):
+def test_hints_supply_invariants_that_no_template_covers(prove):
     assert prove("Doubled")["verdict"] == "open"
     found = prove("Doubled", f"--hint={FILE}:twice_stored", f"--hint={FILE}:twice_carried")
     assert found["verdict"] == "proved", (found["properties"], found["outside"], found["lost"])
 
 
-def test_a_hint_is_judged_within_the_bound_first(prove):
+def test_a_hint_is_model_checked_first(prove):
     assert prove("Slices", f"--hint={FILE}:small")["properties"][f"{FILE}:small"]["verdict"] == "violated"
 
 
@@ -135,14 +135,14 @@ def test_a_property_that_is_true_of_short_runs_only_is_not_proved(prove):
 
 
 @pytest.mark.parametrize("words", ["rst ks", "rst --formulas", "C-KS-T4 --effort=2", "rst --hint=Delivery", "rts"])
-def test_a_mistake_gets_one_line(capsys, words):
+def test_a_usage_error_is_one_line(capsys, words):
     assert run(["prove", *words.split()]) == 2 and len(capsys.readouterr().err.splitlines()) == 1
 
 
 @sweep
 def test_every_claim_leads_to_its_formulas():
-    from precede.checker.symbolic.claim_text import walk
-    from precede.proofs.catalog import CLAIMS
+    from precede.checker.symbolic.claim_text import describe_claim
+    from precede.proofs.catalog import THEOREMS
 
-    for claim in CLAIMS:
-        assert any(", line " in line for line in walk(claim)), claim.id
+    for claim in THEOREMS:
+        assert any(", line " in line for line in describe_claim(claim)), claim.id

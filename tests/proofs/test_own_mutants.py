@@ -15,25 +15,25 @@ import pytest
 
 from precede import check, prove
 from precede.checker.errors import ModelError
-from precede.checker.question import ask
-from precede.checker.seeking.found import seek
+from precede.checker.question import build_problem
+from precede.checker.seeking.found import find_violations
 from precede.checker.symbolic.induction import search
-from precede.checker.symbolic.induction.conditions import Conditions
+from precede.checker.symbolic.induction.conditions import DirectConditions
 from precede.checker.symbolic.induction.network_conditions import NetworkConditions
 from precede.checker.symbolic.induction.theorem import prove_model
 from precede.checker.symbolic.lifting import terms
-from precede.checker.symbolic.lifting.algorithm import lift
-from precede.checker.symbolic.lifting.differences import with_rebuilt_values
-from precede.checker.symbolic.lifting.protocol import lift_protocol
-from precede.checker.symbolic.lifting.solver import decide
-from precede.checker.symbolic.lifting.values import Outside
+from precede.checker.symbolic.lifting.algorithm import translate_direct
+from precede.checker.symbolic.lifting.differences import add_decoded_values
+from precede.checker.symbolic.lifting.protocol import translate_protocol
+from precede.checker.symbolic.lifting.solver import check_implication
+from precede.checker.symbolic.lifting.values import Unsupported
 from precede.models.catalog import CATALOG
 
 MODELS = ["bss", "rst", "ks-broadcast", "kimkim", "ses", "psync", "prs", "oracle", "ks-hardware", "ks", "jang"]
 MODELS += ["bss-groups"]
-JUDGED = ["CausalOrder", "NoNeedlessDelay"]
-OTHER = {"i": "j", "j": "i", "k": "j", "d": "j", "m": "state.j"}
-NEAR = {ast.Lt: "<=", ast.LtE: "<", ast.Gt: ">=", ast.GtE: ">", ast.Eq: ">=", ast.NotEq: "<"}
+CHECKED_PROPERTIES = ["CausalOrder", "NoNeedlessDelay"]
+SWAPPED_NAMES = {"i": "j", "j": "i", "k": "j", "d": "j", "m": "state.j"}
+SWAPPED_COMPARISONS = {ast.Lt: "<=", ast.LtE: "<", ast.Gt: ">=", ast.GtE: ">", ast.Eq: ">=", ast.NotEq: "<"}
 text = ast.unparse
 
 
@@ -41,16 +41,20 @@ def source_of(name):
     return inspect.getsource(sys.modules[CATALOG[name].__module__]).replace("from .", "from precede.models.")
 
 
-def slips(node):
+def mutate_node(node):
     """Return wrong replacements for a node: a dropped statement, or a changed test, index or operator."""
     match node:
         case ast.Assign() | ast.AugAssign() | ast.Expr(ast.Yield()) | ast.Return(ast.Constant(None)):
             return ["pass"]
         case ast.Compare(left, [op], [right]) if "self." not in text(left):
-            near = [f"({text(left)}) {NEAR[type(op)]} ({text(right)})"] if type(op) in NEAR else []
+            near = (
+                [f"({text(left)}) {SWAPPED_COMPARISONS[type(op)]} ({text(right)})"]
+                if type(op) in SWAPPED_COMPARISONS
+                else []
+            )
             return ["True", "False", *near]
         case ast.Name(name, ast.Load()):
-            other = (OTHER | {"max": "min", "any": "all", "all": "any"}).get(name)
+            other = (SWAPPED_NAMES | {"max": "min", "any": "all", "all": "any"}).get(name)
             return [other] if other else []
         case ast.BinOp(left, ast.Add() | ast.Sub() | ast.BitOr() | ast.BitAnd()):
             return [text(left), *[text(node.right)] * isinstance(node.right, ast.Name | ast.SetComp)]
@@ -62,7 +66,7 @@ def mutants(source):
     functions = [f for f in ast.walk(ast.parse(source)) if isinstance(f, ast.FunctionDef)]
     steps = [f for f in functions if not f.name.startswith("control_") and not f.name.endswith("facts")]
     for node in (n for f in steps for statement in f.body for n in ast.walk(statement)):
-        for wrong in slips(node):
+        for wrong in mutate_node(node):
             head = "".join(lines[: node.lineno - 1]) + lines[node.lineno - 1][: node.col_offset]
             tail = lines[node.end_lineno - 1][node.end_col_offset :] + "".join(lines[node.end_lineno :])
             yield (
@@ -71,27 +75,27 @@ def mutants(source):
             )
 
 
-def with_ending_loops(source):
+def with_bounded_loops(source):
     """Limit `while` loops to nine iterations, since `check` would hang on a mutant that loops for ever."""
     return re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", source)
 
 
-def written(folder, number, source, name):
+def write_mutant(folder, number, source, name):
     (folder / f"changed{number}.py").write_text(source)
     return f"{folder / f'changed{number}.py'}:{CATALOG[name].__name__}"
 
 
 def is_proved(question, facts):
-    conditions = Conditions(lift(question.calls.model), question.bounds)
-    goals = [goal for name in JUDGED for goal in conditions.goals[name]]
-    prover = search.Search(conditions, [], facts, lambda text: None)
-    prover._fewer = lambda condition, used: used  # every conjunct is proved here anyway
-    return not prover.argue(goals, facts).failed
+    conditions = DirectConditions(translate_direct(question.calls.model), question.bounds)
+    goals = [goal for name in CHECKED_PROPERTIES for goal in conditions.goals[name]]
+    prover = search.InvariantSearch(conditions, [], facts, lambda text: None)
+    prover._minimise_core = lambda condition, used: used  # every conjunct is proved here anyway
+    return not prover.find_invariant(goals, facts).failed
 
 
 @cache
 def invariant_of(name):
-    found = prove_model(ask(name, sends=2))
+    found = prove_model(build_problem(name, sends=2))
     assert found.verdict == "proved", found.reasons
     return [fact for fact in found.invariant if fact.template]
 
@@ -104,14 +108,14 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
         name, 2
     )  # enough for the unchanged model
     monkeypatch.setattr(search, "ATTEMPTS", search.ATTEMPTS[:attempts])
-    assert is_proved(ask(name), facts)
+    assert is_proved(build_problem(name), facts)
     for number, (change, source) in enumerate(mutants(source_of(name))):
-        model = written(tmp_path, number, source, name)
+        model = write_mutant(tmp_path, number, source, name)
         try:
-            if check(model, sends=3, property=JUDGED).verdict == "violated":
-                assert not is_proved(ask(model), facts), change
+            if check(model, sends=3, property=CHECKED_PROPERTIES).verdict == "violated":
+                assert not is_proved(build_problem(model), facts), change
                 counts["refuted and not proved"] += 1
-        except (ModelError, Outside) as error:
+        except (ModelError, Unsupported) as error:
             counts[type(error).__name__] += 1
     print(name, dict(counts))
     assert counts["refuted and not proved"] > 0
@@ -130,13 +134,13 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
     facts, bounds, counts = found.invariant, found.question.bounds, Counter()
 
     def is_proved(model, wanted):
-        protocol = lift_protocol(model, bounds.dests)
-        _, protocol = with_rebuilt_values(model, protocol, bounds.dests, bounds.channel) or (model, protocol)
+        protocol = translate_protocol(model, bounds.dests)
+        _, protocol = add_decoded_values(model, protocol, bounds.dests, bounds.channel) or (model, protocol)
         conditions = NetworkConditions(protocol, bounds)
         goals = [goal for each in dict.fromkeys(["CausalOrder", wanted]) for goal in conditions.goals[each]]
         return all(
-            any(follows(conditions, one, some) for some in uses.get((one.step, one.text), [facts]))
-            for one in [*goals, *(kept for fact in facts for kept in conditions.keeping(fact))]
+            any(is_implied(conditions, one, some) for some in uses.get((one.step, one.text), [facts]))
+            for one in [*goals, *(kept for fact in facts for kept in conditions.preservation_conditions(fact))]
         )
 
     uses = {}
@@ -144,28 +148,30 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
         uses.setdefault((condition.step, condition.text), []).append(used)
     assert is_proved(found.question.calls.model, "Delivery")
     for number, (change, source) in enumerate(mutants(source_of(name))):
-        model = written(tmp_path, number, source, name)
-        ending = with_ending_loops(source)
+        model = write_mutant(tmp_path, number, source, name)
+        ending = with_bounded_loops(source)
         try:
-            ends = written(tmp_path, f"{number}e", ending, name)
+            ends = write_mutant(tmp_path, f"{number}e", ending, name)
             if judged:  # these go wrong only when a channel has carried several copies
-                question = ask(ends, sends=10, properties=judged["property"])
-                violated = list(seek(question.calls.loaded, question.bounds, question.properties, runs=40).violations)
+                question = build_problem(ends, sends=10, properties=judged["property"])
+                violated = list(
+                    find_violations(question.calls.loaded, question.bounds, question.properties, runs=40).violations
+                )
             else:
                 result = check(ends, sends=3, engine="states", max_states=20_000, **options)
                 violated = [each for each, one in result.properties.items() if one.verdict == "violated"]
             for wanted in violated[:1]:
                 readings = [options["reading"]] if options else []
-                assert not is_proved(ask(model, readings=readings).calls.model, wanted), change
+                assert not is_proved(build_problem(model, readings=readings).calls.model, wanted), change
                 counts["refuted and not proved"] += 1
-        except (ModelError, Outside) as error:
+        except (ModelError, Unsupported) as error:
             counts[type(error).__name__] += 1
     print(name, dict(counts))
     assert counts["refuted and not proved"] > 0
 
 
-def follows(conditions, condition, facts):
-    given, goal, known = conditions.question(condition, [fact for fact in facts if fact.holder in condition.holders])
+def is_implied(conditions, condition, facts):
+    given, goal, known = conditions.build_query(condition, [fact for fact in facts if fact.holder in condition.holders])
     whole = terms.and_(*given, *known, terms.not_(goal))
     names = {x: terms.variable(f"free{i}", x.sort) for i, x in enumerate(whole.free)}
     return is_contradictory(terms.substitute(whole, names))
@@ -173,7 +179,10 @@ def follows(conditions, condition, facts):
 
 @cache
 def is_contradictory(formula):
-    answers = (decide([formula], terms.FALSE, work=w, seed=s).follows for s, w in enumerate(search.ATTEMPTS))
+    answers = (
+        check_implication([formula], terms.FALSE, resource_limit=w, seed=s).follows
+        for s, w in enumerate(search.ATTEMPTS)
+    )
     return next((answer for answer in answers if answer is not None), False)
 
 
@@ -224,4 +233,4 @@ def test_a_model_that_is_written_differently_has_the_same_proof(name, form, tmp_
             return ast.parse(other, mode="eval").body if other else node
 
     source = text(Rewriter().visit(ast.parse(source_of(name))))
-    assert is_proved(ask(written(tmp_path, 0, source, name)), invariant_of(name))
+    assert is_proved(build_problem(write_mutant(tmp_path, 0, source, name)), invariant_of(name))

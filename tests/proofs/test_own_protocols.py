@@ -32,7 +32,7 @@ def test_a_wrong_option_is_a_usage_error(options):
     "mattern-fuenfrocken", "ks-sequence", "ks-lookahead", "centralised", "Sequencer", "Baton",
     "Flag", "Counter", "Numbers", "Echo", "Optional", "Outbox", "Inbox", "Permits",
 ])  # fmt: skip
-def test_these_are_proved_without_help(words):
+def test_correct_protocols_are_proved_without_hints(words):
     model, *options = words.split()
     found = prove(getattr(protocols, model, model), sends=2, **dict(option.split("=") for option in options))
     assert found.proved, found
@@ -51,8 +51,8 @@ def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, pro
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
 
 
-def test_a_fault_of_the_lifter_is_caught_by_the_comparison(monkeypatch):
-    monkeypatch.setattr(queues.Choices, "sliced", lambda self, queue, start, stop: queue)
+def test_a_symbolic_execution_bug_is_caught_by_comparison_with_python(monkeypatch):
+    monkeypatch.setattr(queues.HeadChoices, "sliced", lambda self, queue, start, stop: queue)
     assert "internal differ from Python" in prove(protocols.Outbox, sends=1)
 
 

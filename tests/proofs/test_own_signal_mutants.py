@@ -6,14 +6,14 @@ With the invariant of the original model, Z3 must prove no mutant that `check` r
 from collections import Counter
 
 import pytest
-from test_own_mutants import follows, mutants, source_of, with_ending_loops, written
+from test_own_mutants import is_implied, mutants, source_of, with_bounded_loops, write_mutant
 
 from precede import check, prove
 from precede.checker.errors import ModelError
-from precede.checker.question import ask
-from precede.checker.symbolic.induction.moment_conditions import MomentConditions
-from precede.checker.symbolic.lifting.prompt import lift_prompt
-from precede.checker.symbolic.lifting.values import Outside
+from precede.checker.question import build_problem
+from precede.checker.symbolic.induction.moment_conditions import GhostConditions
+from precede.checker.symbolic.lifting.prompt import translate_prompt
+from precede.checker.symbolic.lifting.values import Unsupported
 
 
 @pytest.mark.sweep
@@ -27,23 +27,25 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, settings, tmp_path):
         uses.setdefault((condition.step, condition.text), []).append(used)
 
     def is_proved(model, wanted="Delivery"):
-        conditions = MomentConditions(lift_prompt(ask(model, settings=settings).calls.model, bounds.dests), bounds)
+        conditions = GhostConditions(
+            translate_prompt(build_problem(model, settings=settings).calls.model, bounds.dests), bounds
+        )
         goals = [goal for each in dict.fromkeys(["CausalOrder", wanted]) for goal in conditions.goals[each]]
         return all(
-            any(follows(conditions, one, some) for some in (*uses.get((one.step, one.text), ()), facts))
-            for one in [*goals, *(kept for fact in facts for kept in conditions.keeping(fact))]
+            any(is_implied(conditions, one, some) for some in (*uses.get((one.step, one.text), ()), facts))
+            for one in [*goals, *(kept for fact in facts for kept in conditions.preservation_conditions(fact))]
         )
 
     assert found.verdict == "proved" and is_proved(name)
     for number, (change, source) in enumerate(mutants(source_of(name))):
-        ending = with_ending_loops(source)
+        ending = with_bounded_loops(source)
         try:
-            model = written(tmp_path, f"{number}e", ending, name)
+            model = write_mutant(tmp_path, f"{number}e", ending, name)
             result = check(model, sends=3, engine="states", max_states=20_000, set=settings)
             for wanted in [each for each, one in result.properties.items() if one.verdict == "violated"][:1]:
-                assert not is_proved(written(tmp_path, number, source, name), wanted), change
+                assert not is_proved(write_mutant(tmp_path, number, source, name), wanted), change
                 counts["refuted and not proved"] += 1
-        except (ModelError, Outside) as error:
+        except (ModelError, Unsupported) as error:
             counts[type(error).__name__] += 1
     print(name, dict(counts))
     assert counts["refuted and not proved"] > 0

@@ -4,13 +4,13 @@ import pytest
 
 import provable_signals as signals
 from precede import prove
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.symbolic.induction import theorem
 from precede.checker.symbolic.induction.conditions import SYSTEM
-from precede.checker.symbolic.induction.guesses import Fact
+from precede.checker.symbolic.induction.guesses import Conjunct
 from precede.checker.symbolic.lifting import repetitions, terms
-from precede.checker.symbolic.lifting.prompt import lift_prompt
-from precede.checker.symbolic.lifting.values import Outside
+from precede.checker.symbolic.lifting.prompt import translate_prompt
+from precede.checker.symbolic.lifting.values import Unsupported
 from precede.models import Signal, Step
 from precede.models.sa import SA
 from precede.models.serialised_broadcast import SerialisedBroadcast
@@ -19,7 +19,7 @@ from precede.models.serialised_multicast import SerialisedMulticast
 sweep = pytest.mark.sweep
 
 
-def answer(words, sends=2):
+def run_prove(words, sends=2):
     model, *options = words.split()
     named = dict(option.split("=", 1) for option in options if "=" in option)
     readings = [option for option in options if "=" not in option]
@@ -27,7 +27,7 @@ def answer(words, sends=2):
 
 
 def test_a_token_that_numbers_the_broadcasts_is_proved():
-    found = answer("Floor")
+    found = run_prove("Floor")
     assert found.proved and "there is at most one token: in a signal, or at a process where has_floor is true" in found
     assert {"about": "signal", "text": "signal is the count of all messages sent before it"} in found.invariant
 
@@ -39,8 +39,8 @@ def test_a_token_that_numbers_the_broadcasts_is_proved():
     "serialised-multicast", "serialised-multicast channel=fifo-delivery", "Ledger",
     "sa set=K=100", "Looping", "serialised-broadcast", "Tickets", "Named", "Previous",
 ])  # fmt: skip
-def test_these_are_proved_without_help(words):
-    found = answer(words)
+def test_correct_models_are_proved_without_hints(words):
+    found = run_prove(words)
     assert found.proved, found
 
 
@@ -59,7 +59,7 @@ def test_these_are_proved_without_help(words):
     ],
 )
 def test_the_wrong_readings_are_violated(words):
-    assert answer(words).verdict == "violated"
+    assert run_prove(words).verdict == "violated"
 
 
 class Forgetting(SA):
@@ -158,32 +158,34 @@ CALLS = [
 
 
 @pytest.mark.parametrize(("outer", "inner"), [*CALLS[:2], *(pytest.param(*one, marks=sweep) for one in CALLS[2:])])
-def test_a_recursion_lifts_only_if_it_is_a_row_of_turns(tmp_path, outer, inner):
+def test_a_recursion_is_supported_only_if_it_is_a_sequence_of_iterations(tmp_path, outer, inner):
     (tmp_path / "mine.py").write_text(RECURSION.format(outer, inner))
-    model = ask(f"{tmp_path / 'mine.py'}:Mine").calls.model
+    model = build_problem(f"{tmp_path / 'mine.py'}:Mine").calls.model
     if (outer, inner) == (STORED, PASSED):
-        assert lift_prompt(model, "multicast").handler(repetitions.AFTERWARDS).moves
+        assert translate_prompt(model, "multicast").handler(repetitions.RECURSION_AFTER).moves
     else:
-        with pytest.raises(Outside, match=r"recursi|attribute to"):
-            lift_prompt(model, "multicast")
+        with pytest.raises(Unsupported, match=r"recursi|attribute to"):
+            translate_prompt(model, "multicast")
 
 
 @sweep
-def test_a_fault_in_the_turns_is_caught_by_the_comparison(monkeypatch):
-    monkeypatch.setattr(repetitions, "stored_in", lambda *args, old=repetitions.stored_in: _without_turns(old, *args))
-    assert "differ from Python" in answer("sa")
+def test_lost_iterations_are_caught_by_comparison_with_python(monkeypatch):
+    monkeypatch.setattr(
+        repetitions, "stored_in", lambda *args, old=repetitions.stored_in: _without_iterations(old, *args)
+    )
+    assert "differ from Python" in run_prove("sa")
 
 
-def _without_turns(stored_in, use, *rest):
-    use.recursion.turns = []
+def _without_iterations(stored_in, use, *rest):
+    use.recursion.iterations = []
     return stored_in(use, *rest)
 
 
 @sweep
 def test_a_false_invariant_is_caught_by_the_second_check(monkeypatch):
-    false = Fact(SYSTEM, terms.FALSE, "")
-    monkeypatch.setattr(theorem._Attempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
-    assert "false in a run" in answer("Floor").stopped
+    false = Conjunct(SYSTEM, terms.FALSE, "")
+    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
+    assert "false in a run" in run_prove("Floor").stopped
 
 
 class Beforehand(signals.Recursive):
@@ -203,6 +205,6 @@ class Stale(Beforehand):
 
 @sweep
 def test_a_step_may_not_use_what_it_chose_before_the_recursion():
-    assert lift_prompt(Beforehand(), "multicast").handler(repetitions.BEFOREHAND).moves
-    with pytest.raises(Outside, match="both the arguments and the results"):
-        lift_prompt(Stale(), "multicast")
+    assert translate_prompt(Beforehand(), "multicast").handler(repetitions.RECURSION_BEFORE).moves
+    with pytest.raises(Unsupported, match="both the arguments and the results"):
+        translate_prompt(Stale(), "multicast")

@@ -13,16 +13,16 @@ import test_own_mutants as changes
 
 from precede import check
 from precede.checker.errors import ModelError
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.symbolic.induction import search, theorem
 from precede.checker.symbolic.induction.approaches import approaches
 from precede.checker.symbolic.induction.outcome import Outcome
 from precede.checker.symbolic.induction.weak_conditions import WeakConditions
-from precede.checker.symbolic.lifting.algorithm import lift
-from precede.checker.symbolic.lifting.values import Outside
+from precede.checker.symbolic.lifting.algorithm import translate_direct
+from precede.checker.symbolic.lifting.values import Unsupported
 
 pytestmark = pytest.mark.sweep
-JUDGED = {
+CHECKED_PROPERTIES = {
     "gk": ["CausalOrder", "Delivery"],
     "gk-ks": ["CausalOrder", "Delivery"],
     "chains-two": ["C-KS-L8", "Delivery"],
@@ -31,34 +31,34 @@ JUDGED = {
 
 @cache
 def proof_of(name):
-    found = Outcome(ask(name, sends=2, properties=JUDGED[name]), 1)
+    found = Outcome(build_problem(name, sends=2, properties=CHECKED_PROPERTIES[name]), 1)
     (way,) = approaches(found.question, (), lambda text: None)
-    theorem._Attempt(found, (), 1, None, way.tick)._follow(way)
+    theorem._ProofAttempt(found, (), 1, None, way.on_progress)._try_strategy(way)
     assert found.verdict == "proved"
-    return way.weak.plan, found.invariant
+    return way.weak_search.plan, found.invariant
 
 
 def is_proved(model, name, properties):
-    (plan, facts), question = proof_of(name), ask(model)
-    conditions = WeakConditions(lift(question.calls.model), question.bounds, plan, properties)
-    prover = search.Search(conditions, [], facts, lambda text: None)
-    prover._fewer = lambda condition, used: used  # every conjunct is proved here anyway
-    return not prover.argue([goal for each in properties for goal in conditions.goals[each]], facts).failed
+    (plan, facts), question = proof_of(name), build_problem(model)
+    conditions = WeakConditions(translate_direct(question.calls.model), question.bounds, plan, properties)
+    prover = search.InvariantSearch(conditions, [], facts, lambda text: None)
+    prover._minimise_core = lambda condition, used: used  # every conjunct is proved here anyway
+    return not prover.find_invariant([goal for each in properties for goal in conditions.goals[each]], facts).failed
 
 
-@pytest.mark.parametrize("name", JUDGED)
+@pytest.mark.parametrize("name", CHECKED_PROPERTIES)
 def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
     counts, _ = Counter(), proof_of(name)
     monkeypatch.setattr(search, "ATTEMPTS", search.ATTEMPTS[: None if name == "gk-ks" else 2])
-    assert is_proved(name, name, JUDGED[name])
+    assert is_proved(name, name, CHECKED_PROPERTIES[name])
     for number, (change, source) in enumerate(changes.mutants(changes.source_of(name))):
-        model = changes.written(tmp_path, number, source, name)
+        model = changes.write_mutant(tmp_path, number, source, name)
         try:
-            found = check(model, sends=3, property=JUDGED[name], max_states=40_000).properties
+            found = check(model, sends=3, property=CHECKED_PROPERTIES[name], max_states=40_000).properties
             if violated := [each for each, one in found.items() if one.verdict == "violated"]:
                 assert not is_proved(model, name, violated[:1]), change
                 counts["refuted and not proved"] += 1
-        except (ModelError, Outside) as error:
+        except (ModelError, Unsupported) as error:
             counts[type(error).__name__] += 1
     print(name, dict(counts))
     assert counts["refuted and not proved"] > 0
@@ -72,6 +72,6 @@ def test_a_model_that_is_written_differently_is_proved(name, form, tmp_path):
             other = getattr(changes, form)(self.generic_visit(node))
             return ast.parse(other, mode="eval").body if other else node
 
-    model = changes.written(tmp_path, 0, ast.unparse(Rewriter().visit(ast.parse(changes.source_of(name)))), name)
-    found = theorem.prove_model(ask(model, sends=2, properties=JUDGED[name]))
+    model = changes.write_mutant(tmp_path, 0, ast.unparse(Rewriter().visit(ast.parse(changes.source_of(name)))), name)
+    found = theorem.prove_model(build_problem(model, sends=2, properties=CHECKED_PROPERTIES[name]))
     assert found.verdict == "proved", (found.reasons, found.outside)

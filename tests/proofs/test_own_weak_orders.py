@@ -8,19 +8,19 @@ import pytest
 import provable_semantic as own
 from precede import prove
 from precede.checker.errors import ModelError, UsageError
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.symbolic.induction import search, theorem, weak_pasts
 from precede.checker.symbolic.induction.approaches import approaches
 from precede.checker.symbolic.induction.weak_samples import sample_weak
 from precede.checker.symbolic.lifting import terms
-from precede.checker.symbolic.lifting.algorithm import lift
+from precede.checker.symbolic.lifting.algorithm import translate_direct
 
 sweep = pytest.mark.sweep
 LEMMA_8 = ["C-KS-L8", "Delivery", "NoNeedlessDelay"]
 
 
 @sweep
-def test_the_matrices_of_gk_are_proved_with_what_they_mean():
+def test_gk_is_proved_with_a_readable_invariant():
     found = prove("gk", sends=2)
     assert found.proved and list(found.properties) == ["CausalOrder", "Delivery"], found
     assert "PREV[k][d] is the count of awaited messages of k to d" in str(found)
@@ -50,7 +50,7 @@ def test_an_order_that_the_user_states_is_proved():
 @pytest.mark.parametrize(
     "name", ["Transposed", "Loops", "Sets", "Recent", "Triples", "Dependencies", "Matrices", "Rows"]
 )
-def test_every_form_is_proved(name):
+def test_every_coding_style_is_proved(name):
     found = prove(getattr(own, name), sends=2, property=LEMMA_8 if name == "Rows" else ())
     assert found.proved, found
 
@@ -63,7 +63,7 @@ def test_every_form_is_proved(name):
     "chains-two KS-23ownb fifo", "chains-two broadcast",
 ])  # fmt: skip
 def test_these_readings_are_proved(words):
-    found = theorem.prove_model(question_of(words), seeds=1)
+    found = theorem.prove_model(parse_problem(words), seeds=1)
     assert found.verdict == "proved", found.reasons
 
 
@@ -75,18 +75,18 @@ def test_these_readings_are_proved(words):
 ])  # fmt: skip
 def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch):
     """The second attempt ignores the violation and takes its candidates from the runs before it."""
-    question = question_of(words)
+    question = parse_problem(words)
     found = theorem.prove_model(question, seeds=1)
     assert found.verdict == "violated" and found.trace
     monkeypatch.setattr(search, "ATTEMPTS", search.ATTEMPTS[:2])
     (way,) = approaches(found.question, (), lambda text: None)
-    proved, _ = theorem._Attempt(found, (), 1, None, way.tick)._induction(way, way.samples())
+    proved, _ = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._induction(way, way.sample_runs())
     assert not set(proved) & set(found.violated)
 
 
-def question_of(words):
+def parse_problem(words):
     model, *words = words.split()
-    return ask(
+    return build_problem(
         model, sends=1 if "internal_events=1" in words else 2, properties=LEMMA_8[:2] * (model == "chains-two"),
         readings=[x for x in words if x[0].isupper()], settings=[x for x in words if "=" in x],
         dests=next((x for x in words if x.endswith("cast")), None),
@@ -111,23 +111,23 @@ def test_two_alternatives_for_one_dependency_are_outside_the_subset():
 
 
 def test_a_random_run_reports_a_dependency_on_a_later_event():
-    question = ask(Hasty)
+    question = build_problem(Hasty)
     with pytest.raises(ModelError, match="depends on an event that has not happened"):
-        sample_weak(question.calls.loaded, lift(Hasty()), question.bounds, lambda text: None)
+        sample_weak(question.calls.loaded, translate_direct(Hasty()), question.bounds, lambda text: None)
 
 
 @sweep
 @pytest.mark.parametrize("holder", weak_pasts.VIEWS)
 def test_a_false_invariant_is_caught_by_the_exploration(holder, monkeypatch):
-    k, induction = terms.fresh(terms.PROCESS), theorem._Attempt._induction
+    k, induction = terms.fresh(terms.PROCESS), theorem._ProofAttempt._induction
     nothing = terms.forall([k], terms.eq(weak_pasts.VIEWS[holder].awaited.known(k), terms.ZERO))
-    false = [search.Fact(holder, nothing, "no message is awaited")]
-    monkeypatch.setattr(theorem._Attempt, "_induction", lambda *args: (induction(*args)[0], false))
+    false = [search.Conjunct(holder, nothing, "no message is awaited")]
+    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda *args: (induction(*args)[0], false))
     found = prove(own.Transposed, sends=2, seeds=1)
     assert found.verdict == "open" and "false in a run" in found.stopped
 
 
-def test_a_fault_of_the_lifter_is_caught_by_the_comparison(monkeypatch):
+def test_a_symbolic_execution_bug_is_caught_by_comparison_with_python(monkeypatch):
     right = terms.arithmetic
     monkeypatch.setattr(terms, "arithmetic", lambda op, a, b: right(op.replace("max", "min"), a, b))
     assert "differ from Python" in prove(own.Transposed, sends=1).outside["what"]

@@ -12,7 +12,7 @@ from precede.checker.symbolic.smtlib import Query, claim_queries, export_claims,
 from precede.proofs.conditions import Condition
 
 
-def answers(folder):
+def cvc5_results(folder):
     return [check(path, seconds=120) for path in sorted(folder.glob("*.smt2"))]
 
 
@@ -20,7 +20,7 @@ def answers(folder):
 @pytest.mark.parametrize("name", ["bss", "rst", "ks"])
 def test_cvc5_confirms_every_condition_of_a_model(name, tmp_path):
     found = prove(name, sends=2, seeds=1, smt2=tmp_path / "new")
-    assert found.proved and answers(tmp_path / "new") == ["confirmed"] * found.conditions
+    assert found.proved and cvc5_results(tmp_path / "new") == ["confirmed"] * found.conditions
     hypotheses, goal = min((tmp_path / "new").iterdir()).read_text().split("; negated goal")
     assert "(assert" in goal and solve(hypotheses + "(check-sat)", rlimit=20_000) != "unsat"
 
@@ -29,7 +29,7 @@ def test_cvc5_confirms_every_condition_of_a_model(name, tmp_path):
 @pytest.mark.parametrize("claim", ["C-B-1-BSS", "C-B-1-RST", "C-KS-T4"])
 def test_cvc5_confirms_every_condition_of_a_theorem(claim, tmp_path, capsys):
     assert run(["prove", claim, "--seeds=1", f"--smt2={tmp_path}", "--json=-"]) == 0
-    assert answers(tmp_path) == ["confirmed"] * json.loads(capsys.readouterr().out)["claims"][0]["conditions"]
+    assert cvc5_results(tmp_path) == ["confirmed"] * json.loads(capsys.readouterr().out)["claims"][0]["conditions"]
 
 
 @pytest.mark.sweep
@@ -42,7 +42,7 @@ def test_cvc5_contradicts_a_wrong_verdict_whatever_the_names(tmp_path):
     x, y = z3.Ints("tuple M'")
     false = Condition("two\nlines/(exit)", (x <= y,), x < y)
     write_queries(claim_queries((false, verdict) for verdict in ("proved", "refuted", "open")), tmp_path)
-    assert answers(tmp_path) == ["contradicted", "confirmed", "unknown"]
+    assert cvc5_results(tmp_path) == ["contradicted", "confirmed", "unknown"]
 
 
 def test_an_export_replaces_the_last_one_and_keeps_other_files(tmp_path):

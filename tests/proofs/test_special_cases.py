@@ -35,7 +35,7 @@ FILES = (
     hierarchical_theorems, ks_sequence, ks_differences,
 )  # fmt: skip
 
-LATER = [(claim, label) for file in FILES for claim in file.CLAIMS[1:] for label in claim.steps]
+OMISSIONS = [(claim, label) for file in FILES for claim in file.THEOREMS[1:] for label in claim.steps]
 """Pairs (claim, step) for all but the first claim of each file, which test_mutations.py covers."""
 
 
@@ -50,8 +50,8 @@ LATER = [(claim, label) for file in FILES for claim in file.CLAIMS[1:] for label
     "C-KS-SC-SYNC-B-a1",
     "C-KS-SC-NONFIFO-RCV(1)",
 )
-@pytest.mark.parametrize(("claim", "label"), LATER, ids=lambda one: getattr(one, "id", one))
-def test_without_a_step_something_is_not_proved(claim, label):
+@pytest.mark.parametrize(("claim", "label"), OMISSIONS, ids=lambda one: getattr(one, "id", one))
+def test_omitting_a_step_breaks_a_condition(claim, label):
     conditions = claim.all_conditions(Steps(frozenset({label})))
     assert any(decide(condition, seconds=3).verdict != "proved" for condition in conditions)
 
@@ -72,7 +72,7 @@ COSTS = {
     "ks-broadcast", "serialised-broadcast", "serialised-multicast", "mattern-fuenfrocken", "centralised", "psync"
 )
 @pytest.mark.parametrize("name", COSTS)
-def test_copies_carry_what_is_stated(name):
+def test_packets_have_the_stated_sizes(name):
     bounds, units = COSTS[name]
     model, chance, found = load_model(name), random.Random(0), set()
     for _ in range(40):

@@ -9,22 +9,28 @@ import pytest
 from test_own_event_clocks import Stamps
 
 from mutant_verdicts import KILLED, PROVED, UNDECIDED, verdict_on
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.symbolic.induction import theorem
-from precede.checker.symbolic.induction.approach import Approach
-from precede.checker.symbolic.induction.approaches import ByDifferences, ByNetwork, ByPasts, ByWeakPasts, approaches
-from precede.checker.symbolic.induction.conditions import Conditions
-from precede.checker.symbolic.induction.event_clocks import ByEvents, EventConditions
-from precede.checker.symbolic.induction.moment_conditions import MomentConditions
-from precede.checker.symbolic.induction.moment_proof import MomentProof
+from precede.checker.symbolic.induction.approach import Strategy
+from precede.checker.symbolic.induction.approaches import (
+    CausalPastStrategy,
+    DeltaStrategy,
+    NetworkStrategy,
+    WeakOrderStrategy,
+    approaches,
+)
+from precede.checker.symbolic.induction.conditions import DirectConditions
+from precede.checker.symbolic.induction.event_clocks import EventClockStrategy, EventConditions
+from precede.checker.symbolic.induction.moment_conditions import GhostConditions
+from precede.checker.symbolic.induction.moment_proof import GhostCounterStrategy
 from precede.checker.symbolic.induction.network_conditions import NetworkConditions
 from precede.checker.symbolic.induction.outcome import Outcome
 from precede.checker.symbolic.induction.weak_conditions import WeakConditions
-from precede.checker.symbolic.lifting.algorithm import lift
-from precede.checker.symbolic.lifting.differences import with_rebuilt_values
-from precede.checker.symbolic.lifting.looping import lift_with_loops
-from precede.checker.symbolic.lifting.prompt import lift_prompt
-from precede.checker.symbolic.lifting.protocol import lift_protocol
+from precede.checker.symbolic.lifting.algorithm import translate_direct
+from precede.checker.symbolic.lifting.differences import add_decoded_values
+from precede.checker.symbolic.lifting.looping import translate_with_loops
+from precede.checker.symbolic.lifting.prompt import translate_prompt
+from precede.checker.symbolic.lifting.protocol import translate_protocol
 from precede.checker.symbolic.long_runs import run_long
 from precede.models.catalog import CATALOG
 from provable_loops import Walrus
@@ -38,26 +44,26 @@ class Case(NamedTuple):
 
 
 CASES = {
-    "clocks": Case(ByPasts, CATALOG["bss"], {}, [
+    "clocks": Case(CausalPastStrategy, CATALOG["bss"], {}, [
         ("in_turn and known)", "in_turn)"), ("T[k] <= V[k]", "T[k] < V[k]"), ("V, i, T[i - 1])", "V, j, T[i - 1])"),
     ]),
-    "event-clocks": Case(ByEvents, Stamps, {}, [
+    "event-clocks": Case(EventClockStrategy, Stamps, {}, [
         ("if all(a[", "if any(a["), ("map(max, a, b)", "a"),
     ]),
-    "weak-order": Case(ByWeakPasts, CATALOG["chains-two"], {"properties": ["C-KS-L8", "Delivery"]}, [
+    "weak-order": Case(WeakOrderStrategy, CATALOG["chains-two"], {"properties": ["C-KS-L8", "Delivery"]}, [
         ("if any(t > known", "if all(t > known"), ("t > known", "t >= known"),
     ]),
-    "network": Case(ByNetwork, CATALOG["synchronous"], {"readings": ["KS-27b"], "channel": "unordered"}, [
+    "network": Case(NetworkStrategy, CATALOG["synchronous"], {"readings": ["KS-27b"], "channel": "unordered"}, [
         ("return None  # s1", "pass"), ("awaited = message.dests if", "awaited = awaited - message.dests if"),
     ]),
-    "loops": Case(ByNetwork, Walrus, {}, [
+    "loops": Case(NetworkStrategy, Walrus, {}, [
         ("if deliverable(p, clock)]", "if p.control[p.sender - 1] == clock[p.sender - 1] + 1]"),
         ("map(max, clock, packet.control)", "map(min, clock, packet.control)"),
     ]),
-    "differences": Case(ByDifferences, CATALOG["differential-clocks"], {"properties": ["CausalOrder"]}, [
+    "differences": Case(DeltaStrategy, CATALOG["differential-clocks"], {"properties": ["CausalOrder"]}, [
         ("or any(T[k] > V[k]", "or all(T[k] > V[k]"), ("LU = with_component(LU, i, c)  # d3 LU", "pass"),
     ]),
-    "ghost-counters": Case(MomentProof, CATALOG["sa"], {"settings": ["K=1"]}, [
+    "ghost-counters": Case(GhostCounterStrategy, CATALOG["sa"], {"settings": ["K=1"]}, [
         ("return None  # d1", "pass"), ("DELIV = counted(DELIV, i)  # d2 count", "pass"),
     ]),
 }  # fmt: skip
@@ -67,23 +73,29 @@ def conditions_of(question, way):
     """Return a model's conditions in the theory, and under the plan, with which `way` proved the original."""
     model, bounds = question.calls.model, question.bounds
     match way:
-        case ByWeakPasts():
-            return WeakConditions(lift(model), bounds, way.weak.plan, Outcome(question, 1).names)
-        case MomentProof():
-            return MomentConditions(lift_prompt(model, bounds.dests), bounds)
-        case ByDifferences():
-            _, protocol = with_rebuilt_values(model, lift_protocol(model, bounds.dests), bounds.dests, bounds.channel)
+        case WeakOrderStrategy():
+            return WeakConditions(translate_direct(model), bounds, way.weak_search.plan, Outcome(question, 1).names)
+        case GhostCounterStrategy():
+            return GhostConditions(translate_prompt(model, bounds.dests), bounds)
+        case DeltaStrategy():
+            _, protocol = add_decoded_values(
+                model, translate_protocol(model, bounds.dests), bounds.dests, bounds.channel
+            )
             return NetworkConditions(protocol, bounds)
-        case ByNetwork():
-            translate = lift_with_loops if way.lifted.loops else lift_protocol
+        case NetworkStrategy():
+            translate = translate_with_loops if way.encoding.loops else translate_protocol
             return NetworkConditions(translate(model, bounds.dests), bounds)
-    return (EventConditions if isinstance(way, ByEvents) else Conditions)(lift(model), bounds)
+    return (EventConditions if isinstance(way, EventClockStrategy) else DirectConditions)(
+        translate_direct(model), bounds
+    )
 
 
 def prove_original(case):
-    found = Outcome(ask(case.model, sends=2, **case.options), 1)
+    found = Outcome(build_problem(case.model, sends=2, **case.options), 1)
     way = next(way for way in approaches(found.question, (), lambda text: None) if type(way) is case.strategy)
-    found.proved, found.invariant = theorem._Attempt(found, (), 1, None, way.tick)._induction(way, way.samples())
+    found.proved, found.invariant = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._induction(
+        way, way.sample_runs()
+    )
     assert found.verdict == "proved", found.reasons
     return way, found
 
@@ -97,7 +109,7 @@ def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
     source = inspect.getsource(sys.modules[case.model.__module__]).replace("from .", "from precede.models.")
     for number, (old, new) in enumerate(case.mutations):
         (file := tmp_path / f"mutant{number}.py").write_text(source.replace(old, new))
-        question = ask(f"{file}:{case.model.__name__}", **case.options)
+        question = build_problem(f"{file}:{case.model.__name__}", **case.options)
         assert run_long(question.calls, question.properties, effort=20).violation, f"no bug: {old} -> {new}"
         assert verdict_on(conditions_of(question, way), found.names, found) == KILLED, f"{old} -> {new}"
 
@@ -112,4 +124,4 @@ def test_every_proof_strategy_has_mutants():
     def below(base):
         return {cls for child in base.__subclasses__() for cls in (child, *below(child))}
 
-    assert {case.strategy for case in CASES.values()} == below(Approach)
+    assert {case.strategy for case in CASES.values()} == below(Strategy)

@@ -12,9 +12,9 @@ from past_relations import numbers
 from precede.checker.bounds import Bounds
 from precede.proofs import bss
 from precede.proofs.steps import Steps
-from step_comparison import Tie, all_moves, first_difference, start, walks
+from step_comparison import StepMapping, all_moves, first_difference, initial_run, random_moves
 
-TIE = Tie(
+MAPPING = StepMapping(
     "bss", bss.some_state(), bss.snd, bss.rcv,
     stored={"V": lambda s, a: s.V[a - 1]},
     carried={"T": lambda T, a: T[a - 1]},
@@ -25,18 +25,18 @@ BOUNDS = Bounds(processes=3, sends=5, dests="broadcast"), Bounds(processes=4, se
 
 @pytest.mark.sweep("processes=4, sends=4, dests=broadcast")
 @pytest.mark.parametrize("bounds", BOUNDS)
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, bounds), 25))
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 25))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
-def test_every_step_of_every_small_run_is_the_same():
-    moves = all_moves(start(TIE.model, Bounds(processes=3, sends=3, dests="broadcast")))
-    difference, seen = first_difference(TIE, moves)
+def test_the_system_conforms_to_the_model_on_all_small_runs():
+    moves = all_moves(initial_run(MAPPING.model, Bounds(processes=3, sends=3, dests="broadcast")))
+    difference, seen = first_difference(MAPPING, moves)
     assert difference is None and (seen["send"], seen["receive"]) == (99, 396)
 
 
 @pytest.mark.parametrize("label", bss.LABELS)
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    moves = walks(start(TIE.model, BOUNDS[1]), 25)
-    assert first_difference(TIE, moves, Steps(frozenset({label})))[0] is not None
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, BOUNDS[1]), 25)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None

@@ -13,10 +13,10 @@ from precede.checker.bounds import Bounds
 from precede.models.bss_groups import groups_of
 from precede.proofs import bss_groups
 from precede.proofs.steps import Steps
-from step_comparison import SMALL, Tie, all_moves, first_difference, start, walks
+from step_comparison import SMALL_BOUNDS, StepMapping, all_moves, first_difference, initial_run, random_moves
 
 
-def given(history):
+def group_relations(history):
     """Return the relations for groups and for the indices of messages within them."""
     sent, sends = history.sent, history.sends
 
@@ -35,11 +35,11 @@ def given(history):
     }
 
 
-TIE = Tie(
+MAPPING = StepMapping(
     "bss-groups", bss_groups.some_state(), bss_groups.snd, bss_groups.rcv,
     stored={"V": lambda s, g, a: dict(s.V)[g][a - 1]},
     carried={"T": lambda T, g, a: dict(T)[g][a - 1]},
-    given=given,
+    given=group_relations,
     sorts=lambda history: {"Group": groups_of((), len(history.pasts))},
 )  # fmt: skip
 
@@ -49,20 +49,20 @@ TIE = Tie(
     [Bounds(processes=3, sends=5), pytest.param(Bounds(processes=4, sends=4), marks=pytest.mark.sweep)],
     ids=str,
 )
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, bounds), 15))
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 15))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
 @pytest.mark.sweep("processes=3, sends=3, dests=unicast")
-@pytest.mark.parametrize("bounds", SMALL)
-def test_every_step_of_every_small_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, all_moves(start(TIE.model, bounds)))
-    assert difference is None and (seen["send"], seen["receive"]) == SMALL[bounds]
+@pytest.mark.parametrize("bounds", SMALL_BOUNDS)
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))
+    assert difference is None and (seen["send"], seen["receive"]) == SMALL_BOUNDS[bounds]
 
 
 @pytest.mark.sweep("d1 (2)")
 @pytest.mark.parametrize("label", bss_groups.LABELS)
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    moves = walks(start(TIE.model, Bounds(processes=4, sends=6)), 25)
-    assert first_difference(TIE, moves, Steps(frozenset({label})))[0] is not None
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, Bounds(processes=4, sends=6)), 25)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None

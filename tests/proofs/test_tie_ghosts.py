@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 import pytest
-from test_tie_bss import TIE as BSS
-from test_tie_bss_groups import TIE as BSS_GROUPS
-from test_tie_gk import TIE as GK
-from test_tie_jang import TIE as JANG
-from test_tie_kimkim import TIE as KIMKIM
-from test_tie_ks import TIE as KS
-from test_tie_ks_hardware import TIE as KS_HARDWARE
-from test_tie_prs import TIE as PRS
-from test_tie_rst import TIE as RST
-from test_tie_ses import TIE as SES
+from test_tie_bss import MAPPING as BSS
+from test_tie_bss_groups import MAPPING as BSS_GROUPS
+from test_tie_gk import MAPPING as GK
+from test_tie_jang import MAPPING as JANG
+from test_tie_kimkim import MAPPING as KIMKIM
+from test_tie_ks import MAPPING as KS
+from test_tie_ks_hardware import MAPPING as KS_HARDWARE
+from test_tie_prs import MAPPING as PRS
+from test_tie_rst import MAPPING as RST
+from test_tie_ses import MAPPING as SES
 
 from precede.checker.bounds import Bounds
-from step_comparison import first_difference, forgetful, start, updates, walks
+from step_comparison import first_difference, ghost_updates, initial_run, random_moves, without_ghost_update
 
-TIES = {tie.model: tie for tie in (KS, KS_HARDWARE, JANG, RST, PRS, SES, BSS, BSS_GROUPS, KIMKIM, GK)}
+MAPPINGS = {tie.model: tie for tie in (KS, KS_HARDWARE, JANG, RST, PRS, SES, BSS, BSS_GROUPS, KIMKIM, GK)}
 BOUNDS = {"gk": Bounds(processes=3, sends=5, channel="fifo")} | dict.fromkeys(
     ("bss", "kimkim"), Bounds(processes=3, sends=5, dests="broadcast")
 )
@@ -25,8 +25,8 @@ BOUNDS = {"gk": Bounds(processes=3, sends=5, channel="fifo")} | dict.fromkeys(
 
 
 @pytest.mark.parametrize(
-    ("model", "action", "ghost"), [(model, *update) for model, tie in TIES.items() for update in updates(tie)]
+    ("model", "action", "ghost"), [(model, *update) for model, tie in MAPPINGS.items() for update in ghost_updates(tie)]
 )
-def test_a_ghost_that_an_action_leaves_as_it_was_makes_a_difference(model, action, ghost):
-    moves = walks(start(model, BOUNDS.get(model, Bounds(processes=3, sends=5))), 25)
-    assert first_difference(forgetful(TIES[model], action, ghost), moves)[0] == ghost
+def test_omitting_a_ghost_update_is_detected(model, action, ghost):
+    moves = random_moves(initial_run(model, BOUNDS.get(model, Bounds(processes=3, sends=5))), 25)
+    assert first_difference(without_ghost_update(MAPPINGS[model], action, ghost), moves)[0] == ghost

@@ -10,14 +10,14 @@ from __future__ import annotations
 import pytest
 import z3
 
-from past_relations import history_of, is_the, known
+from past_relations import equals_if_defined, history_of, known
 from precede.checker.bounds import Bounds
 from precede.proofs import gk
 from precede.proofs.pasts import Process
 from precede.proofs.semantic_pasts import Event
 from precede.proofs.steps import ALL_STEPS, Steps
-from semantic_relations import Events, named, send_of
-from step_comparison import Tie, all_moves, first_difference, start, walks
+from semantic_relations import Events, send_events, send_of
+from step_comparison import StepMapping, all_moves, first_difference, initial_run, random_moves
 
 delivery = z3.Function("delivery", Process, Event)
 """The next event of a process."""
@@ -31,25 +31,25 @@ def receive(s, j, x, steps=ALL_STEPS):
     return gk.receive(s, j, delivery(j), x, gk.FIGURE_3, steps)
 
 
-def cell(of):
+def matrix_reader(of):
     return lambda s, k, d: getattr(s, of)[k - 1][d - 1]
 
 
-TIE = Tie(
+MAPPING = StepMapping(
     "gk", gk.some_state(), send, receive,
     stored={
-        "PREV": cell("PREV"),
-        "CONC": cell("CONC"),
+        "PREV": matrix_reader("PREV"),
+        "CONC": matrix_reader("CONC"),
         "DELIV": lambda s, k: s.DELIV[k - 1],
         "known": lambda s: s.MCV[s.i - 1],
     },
-    carried={"SP": cell("SP"), "SC": cell("SC")},
+    carried={"SP": matrix_reader("SP"), "SC": matrix_reader("SC")},
     given=lambda history: Events(history).relations(),
     chosen={"source": lambda after, e, p, q: after["MCV"](p, q) == 0 or after["is_source"](p, q, e),
-            "nth_event": is_the("nth_event")},
+            "nth_event": equals_if_defined("nth_event")},
     sorts=lambda history: {"Event": list(Events(history).all)},
     sort=Event,
-    named=named,
+    named=send_events,
     unknown=("source_of",),
     untaken=("delivery",),
 )  # fmt: skip
@@ -69,32 +69,32 @@ LARGER = [pytest.param(bounds, marks=pytest.mark.sweep) if bounds.dests == "unic
     "processes=3, sends=9, channel=fifo",
 )
 @pytest.mark.parametrize("bounds", [*BOUNDS, LONG])
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, bounds), 25))
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 25))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
 @pytest.mark.sweep("processes=3, sends=2, channel=fifo")
 @pytest.mark.parametrize("bounds", LARGER)
-def test_every_step_of_every_small_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, all_moves(start(TIE.model, bounds)))
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))
     assert difference is None and (seen["send"], seen["receive"]) == SMALL[bounds]
 
 
 @pytest.mark.parametrize("label", gk.LABELS)
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    moves = walks(start(TIE.model, LONG), 25)
-    assert first_difference(TIE, moves, Steps(frozenset({label})))[0] is not None
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, LONG), 25)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None
 
 
 @pytest.mark.parametrize("bounds", [BOUNDS[0], LONG], ids=str)
-def test_pasts_of_events_are_those_of_messages(bounds):
-    for run, _, after in walks(start(TIE.model, bounds), 5):
+def test_the_pasts_of_events_agree_with_the_pasts_of_messages(bounds):
+    for run, _, after in random_moves(initial_run(MAPPING.model, bounds), 5):
         history = history_of(run, after)
         events = Events(history)
         for p, past in run.pasts.items():
             before = events.past((p, len(past.events)))
-            assert {x for x in before if events.dests(x)} == {named(history)(m) for m in known(past)}
+            assert {x for x in before if events.dests(x)} == {send_events(history)(m) for m in known(past)}
         for sent in history.sends.values():
             semantic = {x for x in events.semantic[send_of(sent)] if events.dests(x)}
-            assert semantic == {named(history)(m) for m in sent.must_precede()}
+            assert semantic == {send_events(history)(m) for m in sent.must_precede()}

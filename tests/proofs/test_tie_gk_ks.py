@@ -11,10 +11,10 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.proofs import gk_ks
 from precede.proofs.steps import Steps
-from step_comparison import Tie, first_difference, start, walks
+from step_comparison import StepMapping, first_difference, initial_run, random_moves
 
 
-def relations(name, field):
+def log_relations(name, field):
     """The two relations of a log, read from this field of a state or a copy."""
     return {
         name: lambda owner, m: any(s == m[0] and t >= m[1] for (s, t), _ in getattr(owner, field)),
@@ -30,10 +30,10 @@ def moves(sent):
     return (sent.depends_on or 0) > MCV
 
 
-TIE = Tie(
+MAPPING = StepMapping(
     "gk-ks", gk_ks.some_state(), gk_ks.send, gk_ks.receive,
-    stored=relations("PREV", "PREV") | relations("LOG", "LOG"),
-    carried=relations("SP", "PREV") | relations("SL", "LOG"),
+    stored=log_relations("PREV", "PREV") | log_relations("LOG", "LOG"),
+    carried=log_relations("SP", "PREV") | log_relations("SL", "LOG"),
     given=lambda history: {"moves": lambda x: moves(history.sends[x])},
     unknown=("last_missing",),
 )  # fmt: skip
@@ -41,12 +41,15 @@ BOUNDS = Bounds(processes=3, sends=6, channel="fifo")
 
 
 @pytest.mark.parametrize("runs", [6, pytest.param(150, marks=pytest.mark.sweep)])
-def test_every_step_of_a_random_run_is_the_same(runs):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, BOUNDS), runs))
+def test_the_system_conforms_to_the_model_on_random_runs(runs):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, BOUNDS), runs))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > runs
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("label", gk_ks.LABELS)
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    assert first_difference(TIE, walks(start(TIE.model, BOUNDS), 200), Steps(frozenset({label})))[0] is not None
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    assert (
+        first_difference(MAPPING, random_moves(initial_run(MAPPING.model, BOUNDS), 200), Steps(frozenset({label})))[0]
+        is not None
+    )

@@ -11,10 +11,10 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.proofs import jang
 from precede.proofs.steps import Steps
-from step_comparison import SMALL, Tie, all_moves, first_difference, start, walks
+from step_comparison import SMALL_BOUNDS, StepMapping, all_moves, first_difference, initial_run, random_moves
 
 
-def has(CI, m):
+def has_tuple(CI, m):
     return any((k, t) == m for k, t, _ in CI)
 
 
@@ -25,16 +25,16 @@ def D(CI, m, d):
     return any(d in D for D in found)
 
 
-TIE = Tie(
+MAPPING = StepMapping(
     "jang", jang.some_state(), jang.send, jang.receive,
     stored={
-        "tuple": lambda s, m: has(s.CI, m),
+        "tuple": lambda s, m: has_tuple(s.CI, m),
         "D": lambda s, m, d: D(s.CI, m, d),
         "heard": lambda s, k: s.DLV[k - 1] > 0,
         "DLV": lambda s, k: (k, s.DLV[k - 1]),
     },
     carried={
-        "CI_m": lambda c, m: has(c.CI, m),
+        "CI_m": lambda c, m: has_tuple(c.CI, m),
         "D_m": lambda c, m, d: D(c.CI, m, d),
         "DC": lambda c, m: m in c.DC,
     },
@@ -45,7 +45,7 @@ TIE = Tie(
 
 LONG = Bounds(processes=3, sends=9)
 """Steps R5 and R6 change CI_m only in runs this long."""
-SILENT = ("R8",)
+REDUNDANT_STEPS = ("R8",)
 """R8 never removes anything: no two tuples of one sender name the same destination (claim J-I5)."""
 
 
@@ -54,20 +54,20 @@ SILENT = ("R8",)
     [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4), pytest.param(LONG, marks=pytest.mark.sweep)],
     ids=str,
 )
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, bounds), 15))
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 15))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
 @pytest.mark.sweep("processes=3, sends=3, dests=unicast")
-@pytest.mark.parametrize("bounds", SMALL)
-def test_every_step_of_every_small_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, all_moves(start(TIE.model, bounds)))
-    assert difference is None and (seen["send"], seen["receive"]) == SMALL[bounds]
+@pytest.mark.parametrize("bounds", SMALL_BOUNDS)
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))
+    assert difference is None and (seen["send"], seen["receive"]) == SMALL_BOUNDS[bounds]
 
 
 @pytest.mark.sweep("R5 CI_m")
-@pytest.mark.parametrize("label", [label for label in jang.LABELS if label not in SILENT])
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    moves = walks(start(TIE.model, LONG), 15)
-    assert first_difference(TIE, moves, Steps(frozenset({label})))[0] is not None
+@pytest.mark.parametrize("label", [label for label in jang.LABELS if label not in REDUNDANT_STEPS])
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, LONG), 15)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None

@@ -12,7 +12,7 @@ from past_relations import NONE, known, leaves, numbers
 from precede.checker.bounds import Bounds
 from precede.proofs import kimkim
 from precede.proofs.steps import Steps
-from step_comparison import Tie, all_moves, first_difference, start, walks
+from step_comparison import StepMapping, all_moves, first_difference, initial_run, random_moves
 
 
 def top(history, past, m):
@@ -20,7 +20,7 @@ def top(history, past, m):
     return min((n for n in leaves(past) if n == m or m in known(history.sends[n].past)), default=NONE)
 
 
-def given(history):
+def ghost_relations(history):
     return numbers(history) | {
         "top": lambda p, m: top(history, history.pasts[p], m),
         "top_before": lambda x, m: top(history, history.sends[x].past, m),
@@ -28,36 +28,36 @@ def given(history):
     }
 
 
-def is_top(after, found, p, m):
+def is_maximal_above(after, found, p, m):
     """Whether `found` is a maximal message of p's causal past that is m or follows it."""
     return not after["past"](p, m) or (after["leaf"](p, found) and (m == found or after["hb"](m, found)))
 
 
-TIE = Tie(
+MAPPING = StepMapping(
     "kimkim", kimkim.some_state(), kimkim.snd, kimkim.rcv,
     stored={"V": lambda s, a: s.V[a - 1], "DP": lambda s, m: m in s.DP},
     carried={"DPM": lambda DP, m: m in DP},
-    given=given,
-    chosen={"top": is_top},
+    given=ghost_relations,
+    chosen={"top": is_maximal_above},
 )  # fmt: skip
-SILENT = ("d1 sender",)
+REDUNDANT_STEPS = ("d1 sender",)
 """DP names the message of the sender before this one, or one that follows it and was not delivered before it."""
 BOUNDS = Bounds(processes=3, sends=5, dests="broadcast"), Bounds(processes=4, sends=4, dests="broadcast")
 
 
 @pytest.mark.parametrize("bounds", BOUNDS, ids=str)
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, bounds), 25))
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 25))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
-def test_every_step_of_every_small_run_is_the_same():
-    moves = all_moves(start(TIE.model, Bounds(processes=3, sends=3, dests="broadcast")))
-    difference, seen = first_difference(TIE, moves)
+def test_the_system_conforms_to_the_model_on_all_small_runs():
+    moves = all_moves(initial_run(MAPPING.model, Bounds(processes=3, sends=3, dests="broadcast")))
+    difference, seen = first_difference(MAPPING, moves)
     assert difference is None and (seen["send"], seen["receive"]) == (99, 396)
 
 
-@pytest.mark.parametrize("label", [label for label in kimkim.LABELS if label not in SILENT])
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    moves = walks(start(TIE.model, BOUNDS[1]), 25)
-    assert first_difference(TIE, moves, Steps(frozenset({label})))[0] is not None
+@pytest.mark.parametrize("label", [label for label in kimkim.LABELS if label not in REDUNDANT_STEPS])
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, BOUNDS[1]), 25)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None

@@ -11,10 +11,10 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.proofs import ks
 from precede.proofs.steps import Steps
-from step_comparison import SMALL, Tie, all_moves, first_difference, start, walks
+from step_comparison import SMALL_BOUNDS, StepMapping, all_moves, first_difference, initial_run, random_moves
 
 
-def has(log, m):
+def has_entry(log, m):
     """Whether the log has an entry for m. The proofs omit the initial entries, which have number 0."""
     return m in dict(log)
 
@@ -23,10 +23,10 @@ def D(log, m, d):
     return d in dict(log)[m]
 
 
-TIE = Tie(
+MAPPING = StepMapping(
     "ks", ks.some_state(), ks.snd, ks.rcv,
-    stored={"entry": lambda s, m: has(s.LOG, m), "D": lambda s, m, d: D(s.LOG, m, d)},
-    carried={"O": has, "OD": D},
+    stored={"entry": lambda s, m: has_entry(s.LOG, m), "D": lambda s, m, d: D(s.LOG, m, d)},
+    carried={"O": has_entry, "OD": D},
     per_copy=("O", "OD"),
     where={"D": "entry", "OD": "O"},
 )  # fmt: skip
@@ -34,20 +34,20 @@ BOUNDS = Bounds(processes=3, sends=5), Bounds(processes=4, sends=4), Bounds(proc
 
 
 @pytest.mark.parametrize("bounds", BOUNDS, ids=str)
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, bounds), 15))
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 15))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
 @pytest.mark.sweep("processes=3, sends=3, dests=unicast")
-@pytest.mark.parametrize("bounds", SMALL)
-def test_every_step_of_every_small_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, all_moves(start(TIE.model, bounds)))
-    assert difference is None and (seen["send"], seen["receive"]) == SMALL[bounds]
+@pytest.mark.parametrize("bounds", SMALL_BOUNDS)
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))
+    assert difference is None and (seen["send"], seen["receive"]) == SMALL_BOUNDS[bounds]
 
 
 @pytest.mark.sweep("RCV(4) first test")
 @pytest.mark.parametrize("label", ks.LABELS)
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    moves = walks(start(TIE.model, Bounds(processes=4, sends=6)), 40)
-    assert first_difference(TIE, moves, Steps(frozenset({label})))[0] is not None
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, Bounds(processes=4, sends=6)), 40)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None

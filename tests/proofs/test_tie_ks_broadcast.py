@@ -11,10 +11,10 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.proofs import ks_broadcast
 from precede.proofs.steps import Steps
-from symbolic_execution import Stepwise, direct, first_difference
+from symbolic_execution import RunMapping, first_difference, with_direct_actions
 
-TIE = direct(
-    Stepwise(
+MAPPING = with_direct_actions(
+    RunMapping(
         "ks-broadcast",
         ks_broadcast.some_state(),
         observed={
@@ -31,12 +31,12 @@ BOUNDS = Bounds(processes=3, sends=5, dests="broadcast"), Bounds(processes=4, se
 
 
 @pytest.mark.parametrize("bounds", BOUNDS, ids=str)
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, compared = first_difference(TIE, bounds, 15)
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, compared = first_difference(MAPPING, bounds, 15)
     assert difference is None and compared > 150
 
 
 @pytest.mark.parametrize("label", ks_broadcast.LABELS)
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    difference, _ = first_difference(TIE, BOUNDS[1], 25, Steps(frozenset({label})))
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    difference, _ = first_difference(MAPPING, BOUNDS[1], 25, Steps(frozenset({label})))
     assert difference is not None

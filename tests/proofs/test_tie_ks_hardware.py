@@ -9,33 +9,33 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from test_tie_ks import TIE as KS
+from test_tie_ks import MAPPING as KS
 
 from precede.checker.bounds import Bounds
 from precede.proofs import ks, ks_hardware
 from precede.proofs.steps import Steps
-from step_comparison import SMALL, all_moves, first_difference, start, walks
+from step_comparison import SMALL_BOUNDS, all_moves, first_difference, initial_run, random_moves
 
-TIE = replace(KS, model="ks-hardware", send=ks_hardware.snd, receive=ks_hardware.rcv)
-SILENT = ("SND(2) keep", "SND(2) purge")
+MAPPING = replace(KS, model="ks-hardware", send=ks_hardware.snd, receive=ks_hardware.rcv)
+REDUNDANT_STEPS = ("SND(2) keep", "SND(2) purge")
 """RCV(3) deletes at once the entries that the first keeps, and RCV(5) purges the same ones as the second."""
 
 
 @pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4)], ids=str)
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, bounds), 15))
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 15))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
 @pytest.mark.sweep("processes=3, sends=3, dests=unicast")
-@pytest.mark.parametrize("bounds", SMALL)
-def test_every_step_of_every_small_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, all_moves(start(TIE.model, bounds)))
-    assert difference is None and (seen["send"], seen["receive"]) == SMALL[bounds]
+@pytest.mark.parametrize("bounds", SMALL_BOUNDS)
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))
+    assert difference is None and (seen["send"], seen["receive"]) == SMALL_BOUNDS[bounds]
 
 
 @pytest.mark.sweep("RCV(4) first test")
-@pytest.mark.parametrize("label", [label for label in ks.LABELS if label not in SILENT])
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    moves = walks(start(TIE.model, Bounds(processes=4, sends=6)), 40)
-    assert first_difference(TIE, moves, Steps(frozenset({label})))[0] is not None
+@pytest.mark.parametrize("label", [label for label in ks.LABELS if label not in REDUNDANT_STEPS])
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, Bounds(processes=4, sends=6)), 40)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None

@@ -14,10 +14,10 @@ from precede.models import Packet, Signal
 from precede.proofs import isolated_buffers, permits
 from precede.proofs.pasts import Message, Process
 from precede.proofs.steps import ALL_STEPS, Steps
-from symbolic_execution import Stepwise, first_difference
+from symbolic_execution import RunMapping, first_difference
 
 
-def meaning(f, taken):
+def step_actions(f, taken):
     p = taken.event.process
     if isinstance(taken.event, SendEvent):
         yield "send", (p, taken.message[:2])
@@ -38,9 +38,9 @@ def meaning(f, taken):
             yield "grant", (p, (p, packet.control.t))
 
 
-def tie(model, state, actions, vectors, *readings):
+def build_mapping(model, state, actions, vectors, *readings):
     """The models transmit as soon as they may, so no transmission is possible between two of their steps."""
-    return Stepwise(
+    return RunMapping(
         model,
         state,
         readings=readings,
@@ -51,36 +51,43 @@ def tie(model, state, actions, vectors, *readings):
             action.name: ((Process, Message), lambda s, _, M, steps, place=place: actions(s, steps, M)[place])
             for place, action in enumerate(actions(state, ALL_STEPS))
         },
-        meaning=meaning,
+        meaning=step_actions,
         enabled=lambda run: {"transmission": set()},
     )
 
 
-TIES = {
+MAPPINGS = {
     "hybrid-buffering": (
-        tie("hybrid-buffering", permits.S, permits.HYBRID.actions, ("ls", "ld")),
+        build_mapping("hybrid-buffering", permits.S, permits.HYBRID.actions, ("ls", "ld")),
         Bounds(3, 7, dests="unicast", losses=1, duplicates=1),
     ),
-    "cykas": (tie("cykas", permits.S, permits.CYKAS.actions, ("ld",), "CY-4b"), Bounds(3, 8, dests="unicast")),
+    "cykas": (
+        build_mapping("cykas", permits.S, permits.CYKAS.actions, ("ld",), "CY-4b"),
+        Bounds(3, 8, dests="unicast"),
+    ),
     "isolated-buffers": (
-        tie("isolated-buffers", isolated_buffers.S, isolated_buffers.actions, ("ld", "lp")),
+        build_mapping("isolated-buffers", isolated_buffers.S, isolated_buffers.actions, ("ld", "lp")),
         Bounds(3, 9, dests="unicast", channel="fifo"),
     ),
 }
 
 
 @pytest.mark.parametrize("runs", [2, pytest.param(30, marks=pytest.mark.sweep)])
-@pytest.mark.parametrize("name", TIES)
-def test_every_step_of_a_random_run_is_the_same(name, runs):
-    difference, compared = first_difference(*TIES[name], runs)
+@pytest.mark.parametrize("name", MAPPINGS)
+def test_the_system_conforms_to_the_model_on_random_runs(name, runs):
+    difference, compared = first_difference(*MAPPINGS[name], runs)
     assert difference is None and compared >= 15 * runs
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize(
     ("name", "label"),
-    [(name, label) for name, labels in zip(TIES, ("h3 h4", "e1 e2", "i2 i5"), strict=True) for label in labels.split()],
+    [
+        (name, label)
+        for name, labels in zip(MAPPINGS, ("h3 h4", "e1 e2", "i2 i5"), strict=True)
+        for label in labels.split()
+    ],
 )
-def test_a_step_that_is_left_out_makes_a_difference(name, label):
-    difference, _ = first_difference(*TIES[name], 60, Steps(frozenset({label})))
+def test_omitting_a_pseudo_code_step_is_detected(name, label):
+    difference, _ = first_difference(*MAPPINGS[name], 60, Steps(frozenset({label})))
     assert difference is not None

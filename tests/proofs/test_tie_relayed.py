@@ -13,13 +13,13 @@ from precede.checker.result import SendEvent
 from precede.proofs import centralised, hierarchical
 from precede.proofs.pasts import Message, Process
 from precede.proofs.steps import Steps
-from symbolic_execution import Stepwise, first_difference, receivable
+from symbolic_execution import RunMapping, first_difference, receivable
 
-ONE = (Process, Message)
+PROCESS_AND_MESSAGE = (Process, Message)
 REPRESENTATIVE = {1: 1, 2: 1, 3: 3, 4: 3}
 
 
-def through_the_coordinator(f, taken):
+def centralised_actions(f, taken):
     p, M = taken.event.process, taken.message[:2]
     if isinstance(taken.event, SendEvent):
         yield ("send_itself" if p == 1 else "send"), (p, M)
@@ -29,31 +29,31 @@ def through_the_coordinator(f, taken):
         yield "receive", (p, M)
 
 
-def of_coordinator(run):
+def centralised_enabled(run):
     copies = receivable(run)
     return {"serve": {(m,) for p, m in copies if p == 1}, "receive": {(p, m) for p, m in copies if p != 1}}
 
 
-def hop(p, m, sender):
+def hop_action(p, m, sender):
     """Return the name of the action by which p gets m from `sender`."""
     if p != REPRESENTATIVE[p]:
         return "receive"
     return "up" if REPRESENTATIVE[sender] == p else "across"
 
 
-def through_representatives(f, taken):
+def hierarchical_actions(f, taken):
     p, M = taken.event.process, taken.message[:2]
     if isinstance(taken.event, SendEvent):
         yield ("send_itself" if p == REPRESENTATIVE[p] else "send"), (p, M)
     else:
-        yield hop(p, M, taken.taken.packet.sender), (p, M)
+        yield hop_action(p, M, taken.taken.packet.sender), (p, M)
 
 
-def of_representatives(run):
+def hierarchical_enabled(run):
     found = {"up": set(), "across": set(), "receive": set()}
     for t in run.in_transit.values():
         if run.receivable(t):
-            found[hop(t.packet.to, t.message, t.packet.sender)].add((t.packet.to, t.message))
+            found[hop_action(t.packet.to, t.message, t.packet.sender)].add((t.packet.to, t.message))
     return found
 
 
@@ -62,39 +62,39 @@ def zone_past_of(f, r, M):
     return {(m, M): known for (p, m), known in f.tables.get("zone_past", {}).items() if p == r}
 
 
-TIES = {
+MAPPINGS = {
     "centralised": (
-        Stepwise(
+        RunMapping(
             "centralised",
             centralised.some_state(),
             actions={
-                "send": (ONE, centralised.send),
-                "send_itself": (ONE, centralised.send_itself),
+                "send": (PROCESS_AND_MESSAGE, centralised.send),
+                "send_itself": (PROCESS_AND_MESSAGE, centralised.coordinator_send),
                 "serve": ((Message,), centralised.serve),
-                "receive": (ONE, centralised.receive),
+                "receive": (PROCESS_AND_MESSAGE, centralised.receive),
             },
             sends=("send", "send_itself"),
-            meaning=through_the_coordinator,
-            enabled=of_coordinator,
+            meaning=centralised_actions,
+            enabled=centralised_enabled,
             constants={"coordinator": 1},
         ),
         Bounds(processes=3, sends=5, channel="fifo"),
         centralised.LABELS,
     ),
     "hierarchical": (
-        Stepwise(
+        RunMapping(
             "hierarchical",
             hierarchical.some_state(),
             actions={
-                "send": (ONE, hierarchical.send),
-                "send_itself": (ONE, hierarchical.send_itself),
-                "up": (ONE, hierarchical.up),
-                "across": (ONE, hierarchical.across),
-                "receive": (ONE, hierarchical.receive),
+                "send": (PROCESS_AND_MESSAGE, hierarchical.send),
+                "send_itself": (PROCESS_AND_MESSAGE, hierarchical.representative_send),
+                "up": (PROCESS_AND_MESSAGE, hierarchical.pass_up),
+                "across": (PROCESS_AND_MESSAGE, hierarchical.pass_across),
+                "receive": (PROCESS_AND_MESSAGE, hierarchical.receive),
             },
             sends=("send", "send_itself"),
-            meaning=through_representatives,
-            enabled=of_representatives,
+            meaning=hierarchical_actions,
+            enabled=hierarchical_enabled,
             given={
                 "rep": lambda f, p: REPRESENTATIVE[p],
                 "reaches": lambda f, m, r: r in {REPRESENTATIVE[d] for d in f.dests[m]},
@@ -108,15 +108,17 @@ TIES = {
 
 
 @pytest.mark.sweep("hierarchical")
-@pytest.mark.parametrize("name", TIES)
-def test_every_step_of_a_random_run_is_the_same(name):
-    tie, bounds, _ = TIES[name]
+@pytest.mark.parametrize("name", MAPPINGS)
+def test_the_system_conforms_to_the_model_on_random_runs(name):
+    tie, bounds, _ = MAPPINGS[name]
     difference, compared = first_difference(tie, bounds, 15)
     assert difference is None and compared >= 100
 
 
-@pytest.mark.parametrize(("name", "label"), [(name, label) for name, (*_, labels) in TIES.items() for label in labels])
-def test_a_step_that_is_left_out_makes_a_difference(name, label):
-    tie, bounds, _ = TIES[name]
+@pytest.mark.parametrize(
+    ("name", "label"), [(name, label) for name, (*_, labels) in MAPPINGS.items() for label in labels]
+)
+def test_omitting_a_pseudo_code_step_is_detected(name, label):
+    tie, bounds, _ = MAPPINGS[name]
     difference, _ = first_difference(tie, bounds, 25, Steps(frozenset({label})))
     assert difference is not None

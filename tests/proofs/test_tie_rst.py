@@ -12,9 +12,9 @@ from past_relations import indices
 from precede.checker.bounds import Bounds
 from precede.proofs import rst
 from precede.proofs.steps import Steps
-from step_comparison import SMALL, Tie, all_moves, first_difference, start, walks
+from step_comparison import SMALL_BOUNDS, StepMapping, all_moves, first_difference, initial_run, random_moves
 
-TIE = Tie(
+MAPPING = StepMapping(
     "rst", rst.some_state(), rst.snd, rst.rcv,
     stored={"SENT": lambda s, a, d: s.SENT[a - 1][d - 1], "DELIV": lambda s, a: s.DELIV[a - 1]},
     carried={"ST": lambda ST, a, d: ST[a - 1][d - 1]},
@@ -27,19 +27,19 @@ TIE = Tie(
     [Bounds(processes=3, sends=5), pytest.param(Bounds(processes=4, sends=4), marks=pytest.mark.sweep)],
     ids=str,
 )
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, bounds), 25))
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 25))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
 @pytest.mark.sweep("processes=3, sends=3, dests=unicast")
-@pytest.mark.parametrize("bounds", SMALL)
-def test_every_step_of_every_small_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, all_moves(start(TIE.model, bounds)))
-    assert difference is None and (seen["send"], seen["receive"]) == SMALL[bounds]
+@pytest.mark.parametrize("bounds", SMALL_BOUNDS)
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))
+    assert difference is None and (seen["send"], seen["receive"]) == SMALL_BOUNDS[bounds]
 
 
 @pytest.mark.parametrize("label", rst.LABELS)
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    moves = walks(start(TIE.model, Bounds(processes=4, sends=4)), 25)
-    assert first_difference(TIE, moves, Steps(frozenset({label})))[0] is not None
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, Bounds(processes=4, sends=4)), 25)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 import z3
 
-from formulas_in_python import State, evaluable, functions_of, part, places, translated
+from formulas_in_python import State, argument_constants, compile_formula, drop_conjuncts, functions_of, get_field
 from past_relations import NONE, Id, elements, known, nth
 from precede.checker.bounds import Bounds
 from precede.checker.run import Run
@@ -23,7 +23,7 @@ from precede.models import Signal
 from precede.proofs import sa
 from precede.proofs.pasts import Message, Process
 from precede.proofs.steps import ALL_STEPS, Steps
-from step_comparison import all_moves, start, walks
+from step_comparison import all_moves, initial_run, random_moves
 
 i, e = z3.Consts("i e", Process)
 x = z3.Const("x", Message)
@@ -34,7 +34,7 @@ Column = dict[tuple[int, int], int]
 
 
 @dataclass(frozen=True)
-class Told:
+class ExtendedHistory:
     """A run's history including extra messages: destinations in the order of sending, the causal past of each process
     and send, the carried matrices, and the delivered and sent messages. Ids are (sender, number); extra messages have
     negative numbers."""
@@ -46,15 +46,15 @@ class Told:
     delivered: frozenset[tuple[int, Id]] = frozenset()
     sent: tuple[Id, ...] = ()
 
-    def with_message(self, m: Id, dests: frozenset[int]) -> Told:
+    def with_message(self, m: Id, dests: frozenset[int]) -> ExtendedHistory:
         """With a message that is about to be sent."""
         return replace(self, dests=self.dests | {m: dests}, earlier=self.earlier | {m: self.past[m[0]]})
 
-    def after_send(self, m: Id) -> Told:
+    def after_send(self, m: Id) -> ExtendedHistory:
         """After the send of m."""
         return replace(self, sent=(*self.sent, m), past=self.past | {m[0]: self.past[m[0]] | {m}})
 
-    def after_delivery(self, j: int, m: Id) -> Told:
+    def after_delivery(self, j: int, m: Id) -> ExtendedHistory:
         """After the delivery of m at j: that of an extra message adds nothing to the past."""
         learned = self.earlier[m] | {m} if m[1] > 0 else frozenset()
         return replace(self, delivered=self.delivered | {(j, m)}, past=self.past | {j: self.past[j] | learned})
@@ -96,38 +96,38 @@ class Told:
         }
 
 
-class RunTold(Run):
+class RecordingRun(Run):
     """A run that records its `ExtendedHistory`."""
 
     @property
-    def told(self) -> Told:
+    def told(self) -> ExtendedHistory:
         """The history so far."""
         nothing = {p: frozenset() for p in self.processes}
-        return getattr(self, "_told", Told({}, nothing, {}, {}))
+        return getattr(self, "_told", ExtendedHistory({}, nothing, {}, {}))
 
     def apply(self, event):
         """Take one step."""
         told, taken = self.told, super().apply(event)
-        for name, m, dests in parts(taken):
+        for name, m, dests in step_actions(taken):
             if name.endswith("send"):
                 told = told.with_message(m, dests).after_send(m)
             else:
                 told = told.after_delivery(event.process, m)
-        carried = {name_of(t): carried_by(t, self.processes) for t in taken.transmitted}
+        carried = {message_id(t): carried_by(t, self.processes) for t in taken.transmitted}
         self._told = replace(told, carried=told.carried | carried)
         return taken
 
 
-def parts(taken):
+def step_actions(taken):
     """Yield the Z3 actions that make up one step, as (action, message, destinations)."""
     if taken.taken:
-        m = name_of(taken.taken)
+        m = message_id(taken.taken)
         yield ("user receive" if m[1] > 0 else "extra receive"), m, frozenset()
-    dests = {name_of(t): taken.message.dests if t.message else frozenset({t.packet.to}) for t in taken.transmitted}
+    dests = {message_id(t): taken.message.dests if t.message else frozenset({t.packet.to}) for t in taken.transmitted}
     yield from (("user send" if m[1] > 0 else "extra send", m, to) for m, to in dests.items())
 
 
-def name_of(transit):
+def message_id(transit):
     """Return the id of the message or extra message in transit."""
     return transit.message or (transit.packet.sender, -transit.number)
 
@@ -140,24 +140,28 @@ def carried_by(transit, processes):
     return {(a, d): packet.control[a - 1][d - 1] for a, d in product(processes, repeat=2)}
 
 
-class Symbolic:
+class CompiledSystem:
     """The Z3 system as Python functions, without omitted steps and without the ghost updates in `forgotten`."""
 
     def __init__(self, steps=ALL_STEPS, forgotten=()):
         actions = {
             "user send": sa.snd(STATE, i, x, steps),
-            "extra send": sa.xsnd(STATE, i, x, e, steps),
+            "extra send": sa.send_extra(STATE, i, x, e, steps),
             "user receive": sa.rcv(STATE, i, x, steps),
-            "extra receive": sa.xrcv(STATE, i, x, steps),
+            "extra receive": sa.receive_extra(STATE, i, x, steps),
         }
-        self.guards = {name: translated(evaluable(a.guard, ("holder_before",))) for name, a in actions.items()}
+        self.guards = {
+            name: compile_formula(drop_conjuncts(a.guard, ("holder_before",))) for name, a in actions.items()
+        }
         self.after = {
-            (name, of): translated(part(STATE if (name, of) in forgotten else a.after, of)(*places(FIELDS[of])))
+            (name, of): compile_formula(
+                get_field(STATE if (name, of) in forgotten else a.after, of)(*argument_constants(FIELDS[of]))
+            )
             for name, a in actions.items()
             for of in FIELDS
         }
         self.updates = [(name, of) for name, a in actions.items() for of in GHOSTS
-                        if part(a.after, of) is not part(STATE, of)]  # fmt: skip
+                        if get_field(a.after, of) is not get_field(STATE, of)]  # fmt: skip
 
     def is_possible(self, name, run, relations, told, p, m):
         return self.guards[name](State(elements(run, told.dests), relations, constants(told, p, m)))
@@ -185,7 +189,7 @@ def matrices(run):
     return M, {p: dict(enumerate(s.DELIV, 1)) for p, s in run.states.items()}
 
 
-def is_right(of, relations, told, args, found):
+def is_ghost_valid(of, relations, told, args, found):
     """Whether `found` is a valid value of the ghost `of`."""
     if of == "nth":
         return relations["nth"](*args) in (found, NONE)
@@ -201,7 +205,7 @@ def first_difference(moves, symbolic):
     seen = Counter()
     for run, taken, after in moves:
         told, (M, DELIV) = run.told, matrices(run)
-        possible = {(t.packet.to, name_of(t)) for t in run.in_transit.values() if run.receivable(t)}
+        possible = {(t.packet.to, message_id(t)) for t in run.in_transit.values() if run.receivable(t)}
         seen["waits"] += len(run.in_transit) - len(possible)
         relations = told.relations(M, DELIV)
         for p, m in product(run.processes, told.sent):
@@ -216,7 +220,7 @@ def first_difference(moves, symbolic):
 def difference_in(symbolic, run, taken, after, seen):
     """Return the name of the first guard or field that differs in one step, or None."""
     p, told, (M, DELIV) = taken.event.process, run.told, matrices(run)
-    for name, m, dests in parts(taken):
+    for name, m, dests in step_actions(taken):
         seen[name] += 1
         is_send = name.endswith("send")
         told = told.with_message(m, dests) if is_send else told
@@ -233,9 +237,9 @@ def difference_in(symbolic, run, taken, after, seen):
             DELIV = DELIV | {q: DELIV[q] | {a: value}}
         relations = told.relations(M, DELIV)
         for of in GHOSTS:
-            if not all(is_right(of, relations, told, args, value) for args, value in tables[of].items()):
+            if not all(is_ghost_valid(of, relations, told, args, value) for args, value in tables[of].items()):
                 return of
-    if any(told.carried[name_of(t)] != carried_by(t, run.processes) for t in taken.transmitted):
+    if any(told.carried[message_id(t)] != carried_by(t, run.processes) for t in taken.transmitted):
         return "Mm"
     users = {q: {m for m in told.past[q] if m[1] > 0} for q in run.processes}
     if any(users[q] != known(past) for q, past in after.pasts.items()):
@@ -245,18 +249,18 @@ def difference_in(symbolic, run, taken, after, seen):
 
 LONG = Bounds(processes=4, sends=6)
 """The reset in step d2 has an effect only in runs this long, and only if extra messages do not do its work."""
-SYMBOLIC = Symbolic()
+SYSTEM = CompiledSystem()
 
 
-def begun(bounds, settings=()):
-    return start("sa", bounds, settings, RunTold)
+def initial_sa_run(bounds, settings=()):
+    return initial_run("sa", bounds, settings, RecordingRun)
 
 
 @pytest.mark.sweep("('K=2',)-processes=4, sends=6")
 @pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4), LONG])
 @pytest.mark.parametrize("settings", [(), ("K=4",), ("K=2",)], ids=str)
-def test_every_step_of_a_random_run_is_the_same(bounds, settings):
-    difference, seen = first_difference(walks(begun(bounds, settings), 6), SYMBOLIC)
+def test_the_system_conforms_to_the_model_on_random_runs(bounds, settings):
+    difference, seen = first_difference(random_moves(initial_sa_run(bounds, settings), 6), SYSTEM)
     assert difference is None and min(seen["user send"], seen["user receive"], seen["waits"]) > 20
     assert min(seen["extra send"], seen["extra receive"]) > 10 or settings != ("K=2",)
 
@@ -270,19 +274,21 @@ SMALL = {
 
 @pytest.mark.sweep("processes=3, sends=3, dests=unicast")
 @pytest.mark.parametrize("bounds", SMALL)
-def test_every_step_of_every_small_run_is_the_same(bounds):
-    difference, seen = first_difference(all_moves(begun(bounds, ("K=1",))), SYMBOLIC)
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(all_moves(initial_sa_run(bounds, ("K=1",))), SYSTEM)
     names = ("user send", "user receive", "extra send", "extra receive")
     assert difference is None and [seen[name] for name in names] == SMALL[bounds]
 
 
 @pytest.mark.parametrize("label", sa.LABELS)
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    difference, _ = first_difference(walks(begun(LONG, ("K=4",)), 15), Symbolic(Steps(frozenset({label}))))
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    difference, _ = first_difference(
+        random_moves(initial_sa_run(LONG, ("K=4",)), 15), CompiledSystem(Steps(frozenset({label})))
+    )
     assert difference is not None
 
 
-@pytest.mark.parametrize(("action", "ghost"), SYMBOLIC.updates)
-def test_a_ghost_that_an_action_leaves_as_it_was_makes_a_difference(action, ghost):
-    symbolic = Symbolic(forgotten=[(action, ghost)])
-    assert first_difference(walks(begun(LONG, ("K=2",)), 15), symbolic)[0] == ghost
+@pytest.mark.parametrize(("action", "ghost"), SYSTEM.updates)
+def test_omitting_a_ghost_update_is_detected(action, ghost):
+    symbolic = CompiledSystem(forgotten=[(action, ghost)])
+    assert first_difference(random_moves(initial_sa_run(LONG, ("K=2",)), 15), symbolic)[0] == ghost

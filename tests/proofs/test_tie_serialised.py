@@ -14,12 +14,12 @@ from precede.models import Signal
 from precede.proofs import ks_serialised_broadcast, ks_serialised_multicast
 from precede.proofs.pasts import Message, Process
 from precede.proofs.steps import Steps
-from symbolic_execution import Stepwise, first_difference, receivable
+from symbolic_execution import RunMapping, first_difference, receivable
 
-ONE, TWO = (Process, Message), (Process, Process)
+PROCESS_AND_MESSAGE, TWO_PROCESSES = (Process, Message), (Process, Process)
 
 
-def moves(f, taken):
+def step_actions(f, taken):
     p, own = taken.event.process, "take_own" in f.tie.actions
     if isinstance(taken.event, InternalEvent):
         yield "pass_on", (p, taken.transmitted[0].packet.to)
@@ -57,11 +57,11 @@ def latest_to(f, i, M):
     return {(M, *at): m for at, m in f.tables.get("latest_to", {}).items()}
 
 
-def tie_of(model, system, holds, **more):
+def build_mapping(model, system, holds, **more):
     actions = {
-        "send": (ONE, system.send),
-        "receive": (ONE, system.receive),
-        "pass_on": (TWO, system.pass_on),
+        "send": (PROCESS_AND_MESSAGE, system.send),
+        "receive": (PROCESS_AND_MESSAGE, system.receive),
+        "pass_on": (TWO_PROCESSES, system.pass_on),
         "take_token": ((Process,), system.take_token),
     }
     observed = {
@@ -70,12 +70,12 @@ def tie_of(model, system, holds, **more):
         "SR": lambda f, p, a: f.run.states[p].SR[a - 1],
         **more.pop("observed"),
     }
-    return Stepwise(
+    return RunMapping(
         model,
         system.some_state(),
         observed=observed,
         actions=actions | more.pop("actions", {}),
-        meaning=moves,
+        meaning=step_actions,
         enabled=lambda run: {"receive": receivable(run), "take_token": {(p,) for p in coming(run)},
                              **({"take_own": set()} if "broadcast" in model else {})},
         senders=holds,
@@ -93,11 +93,11 @@ def has_token(run):
     return holders(run, "holds", False)
 
 
-BROADCAST = tie_of(
+BROADCAST = build_mapping(
     "serialised-broadcast",
     ks_serialised_broadcast,
     has_turn,
-    actions={"take_own": (ONE, ks_serialised_broadcast.take_own)},
+    actions={"take_own": (PROCESS_AND_MESSAGE, ks_serialised_broadcast.take_own)},
     observed={
         "turn": lambda f, p: f.run.states[p].turn,
         "last": lambda f, p, m: f.run.states[p].last == (m[0], time(f, m)),
@@ -106,7 +106,7 @@ BROADCAST = tie_of(
     where={"turn": lambda f, p: p in has_turn(f.run), "last": lambda f, p, m: p in has_turn(f.run)},
     carried={"names": lambda f, control, m: control.last == (m[0], time(f, m))},
 )
-MULTICAST = tie_of(
+MULTICAST = build_mapping(
     "serialised-multicast",
     ks_serialised_multicast,
     has_token,
@@ -115,22 +115,24 @@ MULTICAST = tie_of(
     carried={"names": lambda f, vector, d, m: vector[d - 1] == m},
     fixed={"send": {"latest_to_before": latest_to}},
 )
-TIES = {
+MAPPINGS = {
     "broadcast": (BROADCAST, Bounds(processes=3, sends=4, dests="broadcast"), ks_serialised_broadcast.LABELS),
     "multicast": (MULTICAST, Bounds(processes=3, sends=4), ks_serialised_multicast.LABELS),
 }
 
 
 @pytest.mark.sweep("broadcast")
-@pytest.mark.parametrize("name", TIES)
-def test_every_step_of_a_random_run_is_the_same(name):
-    tie, bounds, _ = TIES[name]
+@pytest.mark.parametrize("name", MAPPINGS)
+def test_the_system_conforms_to_the_model_on_random_runs(name):
+    tie, bounds, _ = MAPPINGS[name]
     difference, compared = first_difference(tie, bounds, 10)
     assert difference is None and compared >= 200
 
 
-@pytest.mark.parametrize(("name", "label"), [(name, label) for name, (*_, labels) in TIES.items() for label in labels])
-def test_a_step_that_is_left_out_makes_a_difference(name, label):
-    tie, bounds, _ = TIES[name]
+@pytest.mark.parametrize(
+    ("name", "label"), [(name, label) for name, (*_, labels) in MAPPINGS.items() for label in labels]
+)
+def test_omitting_a_pseudo_code_step_is_detected(name, label):
+    tie, bounds, _ = MAPPINGS[name]
     difference, _ = first_difference(tie, bounds, 25, Steps(frozenset({label})))
     assert difference is not None

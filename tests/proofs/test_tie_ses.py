@@ -12,7 +12,7 @@ from past_relations import numbers
 from precede.checker.bounds import Bounds
 from precede.proofs import ses
 from precede.proofs.steps import Steps
-from step_comparison import SMALL, Tie, all_moves, first_difference, start, walks
+from step_comparison import SMALL_BOUNDS, StepMapping, all_moves, first_difference, initial_run, random_moves
 
 
 def has(V, d):
@@ -25,7 +25,7 @@ def component(V, d, a):
     return vector[a - 1]
 
 
-TIE = Tie(
+MAPPING = StepMapping(
     "ses", ses.some_state(), ses.snd, ses.rcv,
     stored={
         "T": lambda s, a: s.T[a - 1],
@@ -43,19 +43,19 @@ TIE = Tie(
 
 
 @pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4)], ids=str)
-def test_every_step_of_a_random_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, walks(start(TIE.model, bounds), 25))
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 25))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
 @pytest.mark.sweep("processes=3, sends=3, dests=unicast")
-@pytest.mark.parametrize("bounds", SMALL)
-def test_every_step_of_every_small_run_is_the_same(bounds):
-    difference, seen = first_difference(TIE, all_moves(start(TIE.model, bounds)))
-    assert difference is None and (seen["send"], seen["receive"]) == SMALL[bounds]
+@pytest.mark.parametrize("bounds", SMALL_BOUNDS)
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))
+    assert difference is None and (seen["send"], seen["receive"]) == SMALL_BOUNDS[bounds]
 
 
 @pytest.mark.parametrize("label", ses.LABELS)
-def test_a_step_that_is_left_out_makes_a_difference(label):
-    moves = walks(start(TIE.model, Bounds(processes=4, sends=4)), 25)
-    assert first_difference(TIE, moves, Steps(frozenset({label})))[0] is not None
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, Bounds(processes=4, sends=4)), 25)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None

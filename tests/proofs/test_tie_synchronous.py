@@ -14,9 +14,9 @@ from precede.models import Signal
 from precede.proofs import acknowledged, synchronous
 from precede.proofs.pasts import Message, Process
 from precede.proofs.steps import Steps
-from symbolic_execution import Stepwise, first_difference, receivable
+from symbolic_execution import RunMapping, first_difference, receivable
 
-ONE, TWO = (Process, Message), (Process, Process)
+PROCESS_AND_MESSAGE, TWO_PROCESSES = (Process, Message), (Process, Process)
 
 
 def transmitted(taken):
@@ -24,12 +24,12 @@ def transmitted(taken):
     return [t for t in taken.transmitted if not isinstance(t.packet, Signal)]
 
 
-def meeting(f, taken):
+def rendezvous_actions(f, taken):
     (to,) = taken.message.dests
     yield "meet", (taken.event.process, to, taken.message[:2])
 
 
-def alternating(f, taken):
+def stop_and_wait_actions(f, taken):
     p = taken.event.process
     if isinstance(taken.event, SendEvent):
         yield "send", (p, taken.message[:2])
@@ -44,7 +44,7 @@ def signals(run):
     return {(t.packet.to, t.packet.sender) for t in run.in_transit.values() if isinstance(t.packet, Signal)}
 
 
-def buffered(f, taken):
+def buffered_actions(f, taken):
     p = taken.event.process
     if isinstance(taken.event, InternalEvent):
         yield "take", (p, taken.delivered[0][:2])
@@ -58,7 +58,7 @@ def buffered(f, taken):
         yield "transmit", (p, transit.message)
 
 
-def of_buffers(run):
+def buffered_enabled(run):
     heads = {(p, s.IN[0][:2]) for p, s in run.states.items() if s.IN}
     acks = {(p, (p, t.packet.control[1])) for t in run.in_transit.values()
             if isinstance(t.packet, Signal) for p in [t.packet.to]}  # fmt: skip
@@ -78,23 +78,27 @@ def both_in(f, m, n):
     return m in IN(f, m) and n in IN(f, m)
 
 
-ACTIONS = {"send": (ONE, synchronous.send), "receive": (ONE, synchronous.receive), "hear": (TWO, synchronous.hear)}
+ACTIONS = {
+    "send": (PROCESS_AND_MESSAGE, synchronous.send),
+    "receive": (PROCESS_AND_MESSAGE, synchronous.receive),
+    "hear": (TWO_PROCESSES, synchronous.receive_ack),
+}
 RENDEZVOUS = Bounds(processes=3, sends=5, dests="unicast", channel="rendezvous")
 UNICASTS = Bounds(processes=3, sends=5, dests="unicast")
-TIES = {
+MAPPINGS = {
     "KS-27a": (
-        Stepwise(
+        RunMapping(
             "synchronous",
             synchronous.some_state(),
-            actions={"meet": ((Process, Process, Message), synchronous.meet)},
+            actions={"meet": ((Process, Process, Message), synchronous.rendezvous)},
             sends=("meet",),
-            meaning=meeting,
+            meaning=rendezvous_actions,
         ),
         RENDEZVOUS,
         synchronous.LABELS,
     ),
     "KS-27b": (
-        Stepwise(
+        RunMapping(
             "synchronous",
             synchronous.some_state(),
             readings=("KS-27b",),
@@ -103,7 +107,7 @@ TIES = {
                 "told": lambda f, p, d: (p, d) in signals(f.run),
             },
             actions=ACTIONS,
-            meaning=alternating,
+            meaning=stop_and_wait_actions,
             senders=lambda run: {p for p, s in run.states.items() if not s.awaited},
             enabled=lambda run: {"receive": receivable(run), "hear": signals(run)},
         ),
@@ -111,7 +115,7 @@ TIES = {
         synchronous.LABELS_B,
     ),
     "acknowledged": (
-        Stepwise(
+        RunMapping(
             "mattern-fuenfrocken",
             acknowledged.some_state(),
             observed={
@@ -122,14 +126,14 @@ TIES = {
             },
             where={"ahead": both_in},
             actions={
-                "send": (ONE, acknowledged.send),
-                "transmit": (ONE, acknowledged.transmit),
-                "arrive": (ONE, acknowledged.arrive),
-                "acknowledge": (ONE, acknowledged.acknowledge),
-                "take": (ONE, acknowledged.take),
+                "send": (PROCESS_AND_MESSAGE, acknowledged.send),
+                "transmit": (PROCESS_AND_MESSAGE, acknowledged.transmit),
+                "arrive": (PROCESS_AND_MESSAGE, acknowledged.arrive),
+                "acknowledge": (PROCESS_AND_MESSAGE, acknowledged.acknowledge),
+                "take": (PROCESS_AND_MESSAGE, acknowledged.take),
             },
-            meaning=buffered,
-            enabled=of_buffers,
+            meaning=buffered_actions,
+            enabled=buffered_enabled,
         ),
         UNICASTS,
         acknowledged.LABELS,
@@ -137,15 +141,17 @@ TIES = {
 }
 
 
-@pytest.mark.parametrize("name", TIES)
-def test_every_step_of_a_random_run_is_the_same(name):
-    tie, bounds, _ = TIES[name]
+@pytest.mark.parametrize("name", MAPPINGS)
+def test_the_system_conforms_to_the_model_on_random_runs(name):
+    tie, bounds, _ = MAPPINGS[name]
     difference, compared = first_difference(tie, bounds, 15)
     assert difference is None and compared >= 75
 
 
-@pytest.mark.parametrize(("name", "label"), [(name, label) for name, (*_, labels) in TIES.items() for label in labels])
-def test_a_step_that_is_left_out_makes_a_difference(name, label):
-    tie, bounds, _ = TIES[name]
+@pytest.mark.parametrize(
+    ("name", "label"), [(name, label) for name, (*_, labels) in MAPPINGS.items() for label in labels]
+)
+def test_omitting_a_pseudo_code_step_is_detected(name, label):
+    tie, bounds, _ = MAPPINGS[name]
     difference, _ = first_difference(tie, bounds, 15, Steps(frozenset({label})))
     assert difference is not None

@@ -13,14 +13,14 @@ import pytest
 
 from cpython_comparison import compare_function, compare_model, load
 from precede.checker.loading import load_model
-from precede.checker.question import ask
-from precede.checker.symbolic.induction.stated import fact_of
+from precede.checker.question import build_problem
+from precede.checker.symbolic.induction.stated import translate_property
 from precede.checker.symbolic.lifting import terms as f
-from precede.checker.symbolic.lifting.algorithm import CONTROL, NUMBER, lift
-from precede.checker.symbolic.lifting.looping import lift_with_loops
+from precede.checker.symbolic.lifting.algorithm import CONTROL, NUMBER, translate_direct
+from precede.checker.symbolic.lifting.looping import translate_with_loops
 from precede.checker.symbolic.lifting.loops import Interpreter
-from precede.checker.symbolic.lifting.solver import valid
-from precede.checker.symbolic.lifting.values import Outside
+from precede.checker.symbolic.lifting.solver import is_valid
+from precede.checker.symbolic.lifting.values import Unsupported
 from precede.models import Message
 from python_programs import LOOPS, MODEL, PRELUDE, function_source
 
@@ -41,14 +41,14 @@ WRONG_MODELS = {
 @pytest.mark.parametrize("name", WRONG_MODELS)
 def test_a_wrong_model_is_refused_at_its_line(name):
     model = load_model(f"{CASES / name}.py:M").model
-    with pytest.raises(Outside, match=rf"{name}.py, line \d+: .*{WRONG_MODELS[name]}"):
-        lift(model) if model.direct else lift_with_loops(model, model.load)
+    with pytest.raises(Unsupported, match=rf"{name}.py, line \d+: .*{WRONG_MODELS[name]}"):
+        translate_direct(model) if model.direct else translate_with_loops(model, model.load)
 
 
 def test_the_formulas_of_a_cached_method_reset_the_stamp_at_message_256():
-    cells = lift(load_model(f"{CASES}/a1_cached_method.py:M").model).send.cells
+    cells = translate_direct(load_model(f"{CASES}/a1_cached_method.py:M").model).send.cells
     (stamp,) = (cell.value for cell in cells if cell.symbol.name == CONTROL)
-    assert [valid(f.implies(f.eq(NUMBER, f.constant(x)), f.eq(stamp, f.ZERO))) for x in (255, 256)] == [False, True]
+    assert [is_valid(f.implies(f.eq(NUMBER, f.constant(x)), f.eq(stamp, f.ZERO))) for x in (255, 256)] == [False, True]
 
 
 @pytest.mark.parametrize("loader", [lambda x: runpy.run_path(x)["M"](), lambda x: load_model(f"{x}:M").model])
@@ -56,10 +56,10 @@ def test_the_formulas_of_a_cached_method_reset_the_stamp_at_message_256():
 def test_a_source_that_changed_after_loading_is_refused(tmp_path, loader, edit):
     path, correct = tmp_path / "mine.py", (CASES / "d0_correct.py").read_text()
     path.write_text(correct.replace("V[k - 1] + 1,", "(V[k - 1] + 1) % 256,"))
-    lift(model := loader(str(path)))
+    translate_direct(model := loader(str(path)))
     path.write_text(correct.replace("V[k - 1] + 1,", edit))
-    with pytest.raises(Outside, match="differs from the loaded code"):
-        lift(model)
+    with pytest.raises(Unsupported, match="differs from the loaded code"):
+        translate_direct(model)
 
 
 def test_a_function_whose_assertions_pytest_rewrites_is_accepted():
@@ -131,7 +131,7 @@ CACHING = "@dataclass(frozen=True{})\nclass C(Model):\n x: int\n @cache\n def g(
 
 @pytest.mark.parametrize("body", REFUSED)
 def test_an_operation_outside_its_precondition_is_refused(body):
-    with pytest.raises(Outside, match=REFUSED[body]):
+    with pytest.raises(Unsupported, match=REFUSED[body]):
         compare_function(function_source(body), Random(0))
 
 
@@ -171,7 +171,7 @@ def test_an_operation_within_its_precondition_is_exact(body):
 ])  # fmt: skip
 def test_a_class_or_function_outside_the_whitelist_is_refused(definition, expression, message):
     code = load(f"{PRELUDE}{definition}\ndef code(): return {expression}\n").code
-    with pytest.raises(Outside, match=message):
+    with pytest.raises(Unsupported, match=message):
         Interpreter().call(code, [], {})
 
 
@@ -194,17 +194,17 @@ def test_a_cache_is_accepted_until_a_global_of_its_function_changes(options):
     source = (CASES / "d0_correct.py").read_text().replace("V[k - 1] + 1,", "V[k - 1] + step(0),")
     module = load(source + "ONE = 1\n@memo\ndef step(x, y=0): return ONE + y\n", memo=lru_cache(**options))
     module.step(0), module.step((1, 2)), module.step(1, 2), module.step(1, y=2), module.step(y=1, x=2)
-    lift(module.M())
+    translate_direct(module.M())
     module.tick.__globals__["ONE"] = 2
-    with pytest.raises(Outside, match=r"line \d+: the cache of step holds a result"):
-        lift(module.M())
+    with pytest.raises(Unsupported, match=r"line \d+: the cache of step holds a result"):
+        translate_direct(module.M())
 
 
 def test_a_patched_message_class_is_refused(monkeypatch):
     model = load_model(f"{CASES}/d0_correct.py:M").model
     monkeypatch.setattr(Message, "__bool__", lambda self: self.number < 256, raising=False)
-    with pytest.raises(Outside, match=r"line \d+: Message defines __bool__"):
-        lift(model)
+    with pytest.raises(Unsupported, match=r"line \d+: Message defines __bool__"):
+        translate_direct(model)
 
 
 def model_with_list(start, loop, stored):
@@ -217,7 +217,7 @@ def model_with_list(start, loop, stored):
 def test_an_entry_that_enters_a_loop_twice_is_an_obligation_even_if_it_is_stored_once():
     loop = LOOPS[0].format("buffer.remove(p); out.append(p.message)")
     model = model_with_list("buffer += [packet] if packet.control > 2**32 else []", loop, "tuple(sorted(set(buffer)))")
-    obligations = lift_with_loops(model, "multicast").handler("receive").obligations
+    obligations = translate_with_loops(model, "multicast").handler("receive").obligations
     assert "no two entries of a stored tuple have the same numbers" in [one.text for one in obligations]
 
 
@@ -231,8 +231,8 @@ while more:
    out.append(p.message); more = True; clock = tuple(x + 1 for x in clock)
   else: rest.append(p)
  buffer = rest"""
-    with pytest.raises(Outside, match="changes both in this loop and around it"):
-        lift_with_loops(model_with_list("", loop, "tuple(sorted(buffer))"), "multicast")
+    with pytest.raises(Unsupported, match="changes both in this loop and around it"):
+        translate_with_loops(model_with_list("", loop, "tuple(sorted(buffer))"), "multicast")
 
 
 @pytest.mark.parametrize(("answer", "message"), [
@@ -243,6 +243,6 @@ while more:
     ("len({before for _, before, _, _ in past.sent}) > 1", "the past of a message is hashed"),
 ])  # fmt: skip
 def test_a_property_whose_formula_would_differ_from_its_check_is_refused(answer, message):
-    question = ask("bss", properties=[load(f"def wanted(state, past): return {answer}").wanted])
-    with pytest.raises(Outside, match=rf"line 1: .*{message}"):
-        fact_of(question.properties[-1], question.calls.model, lift(question.calls.model))
+    question = build_problem("bss", properties=[load(f"def wanted(state, past): return {answer}").wanted])
+    with pytest.raises(Unsupported, match=rf"line 1: .*{message}"):
+        translate_property(question.properties[-1], question.calls.model, translate_direct(question.calls.model))

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from precede import prove
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.seeking.blocked_senders import find_blocked_sender
 from precede.models import Model, Packet, Step
 
@@ -43,7 +43,7 @@ def test_stop_and_wait_without_acknowledgements_is_proved_with_a_warning(sends):
 
 
 def test_a_long_run_finds_a_window_that_never_reopens():
-    assert find_blocked_sender(ask(Window).calls, lambda text: None).endswith("after its first 256 messages")
+    assert find_blocked_sender(build_problem(Window).calls, lambda text: None).endswith("after its first 256 messages")
 
 
 def test_a_false_lambda_is_not_proved_by_a_true_one():

@@ -8,22 +8,22 @@ from random import Random
 
 import pytest
 
-from precede.checker.question import ask
+from precede.checker.question import build_problem
 from precede.checker.result import ReceiveEvent, SendEvent
 from precede.checker.run import Run
 from precede.checker.symbolic.induction import clocks
 from precede.checker.symbolic.induction import weak_pasts as w
-from precede.checker.symbolic.induction.weak_conditions import WAITS
-from precede.checker.symbolic.induction.weak_worlds import Points, Worlds
+from precede.checker.symbolic.induction.weak_conditions import WAIT_RULES
+from precede.checker.symbolic.induction.weak_worlds import EventGraph, InterpretationBuilder
 from precede.checker.symbolic.lifting import terms as f
-from precede.checker.symbolic.lifting.algorithm import DEPENDS_ON, DEST, ME, NUMBER, SENDER, lift
-from precede.checker.symbolic.lifting.evaluation import World
+from precede.checker.symbolic.lifting.algorithm import DEPENDS_ON, DEST, ME, NUMBER, SENDER, translate_direct
+from precede.checker.symbolic.lifting.evaluation import Interpretation
 from precede.models import Model, Packet, Step
 
 k, t = clocks.k, clocks.t
 ODD = f.eq(f.arithmetic("mod", DEPENDS_ON, f.constant(2)), f.ONE)
-TIMELESS = (DEST, clocks.CLOCK, w.DEPENDS, w.HIGHEST, w.HIGHEST_TO, w.SEEN_BEFORE, w.DELIVERED_BEFORE)
-OF_STATE, OF_COPY = w.symbols_of("state"), [*w.symbols_of("control"), w.CHOSEN.data, w.IS_BARRIER.data]
+IMMUTABLE_SYMBOLS = (DEST, clocks.CLOCK, w.DEPENDS, w.HIGHEST, w.HIGHEST_TO, w.SEEN_BEFORE, w.DELIVERED_BEFORE)
+OF_STATE, OF_COPY = w.view_symbols("state"), [*w.view_symbols("control"), w.COPY_DEPENDS_ON.data, w.IS_BARRIER.data]
 
 
 class Anything(Model):
@@ -50,7 +50,7 @@ def random_run(run, worlds, order, chance):
 
     def allowed(transit):
         p, sent = transit.packet.to, transit.sent
-        awaited = worlds.carried(worlds.points.of(sent)).awaited[0]
+        awaited = worlds.tables_before(worlds.graph.node_of_send(sent)).awaited[0]
         missing = sent.past.to(p) - run.pasts[p].delivered_at(p)
         return order == "any" or not any(
             q == sent.id[0] or (order == "awaited" and n <= awaited[q,]) for q, n in missing
@@ -69,25 +69,25 @@ def random_run(run, worlds, order, chance):
                 yield "receive", x.packet.to, run.locals[x.packet.to], x, None
 
 
-def timeless(run, worlds, top):
+def immutable_tables(run, worlds, top):
     """Return the functions of messages and events at the end of the run, as if each process went on sending."""
-    tables = {symbol: {} for symbol in (*TIMELESS, clocks.LATEST, clocks.AMOUNT)}
+    tables = {symbol: {} for symbol in (*IMMUTABLE_SYMBOLS, clocks.LATEST, clocks.COUNT_TO)}
     for p, local in run.locals.items():
-        last = worlds.of_state(p, local.state, local.past)
-        for symbol in TIMELESS:
+        last = worlds.interpret_state(p, local.state, local.past)
+        for symbol in IMMUTABLE_SYMBOLS:
             tables[symbol] |= last.tables[symbol]
         for n in range(local.sent + 1, top + 1):
             tables[DEST] |= {(p, n, d): True for d in run.bounds.destination_sets(p)[0]}
             tables[clocks.CLOCK][p, n, p] = n - 1
     for q, n, d in product(run.processes, range(top + 1), run.processes):
         going = [u for u in range(n + 1) if tables[DEST].get((q, u, d))]
-        tables[clocks.LATEST][q, n, d], tables[clocks.AMOUNT][q, n, d] = max(going, default=0), len(going)
+        tables[clocks.LATEST][q, n, d], tables[clocks.COUNT_TO][q, n, d] = max(going, default=0), len(going)
     return tables
 
 
-def agrees(world, definitions, real):
+def definitions_match(world, definitions, real):
     return all(
-        world.value(definitions[symbol], dict(zip(symbol.axes, at, strict=True))) == table.get(at, 0)
+        world.evaluate(definitions[symbol], dict(zip(symbol.axes, at, strict=True))) == table.get(at, 0)
         for symbol, table in real.items()
         for at in product(*(world.domains[sort] for sort in symbol.takes))
     )
@@ -96,39 +96,45 @@ def agrees(world, definitions, real):
 def check_run(seed, order):
     """Check one random run. Return, for its copies, the set of answers to "was an awaited message missing?"."""
     chance, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
-    question = ask(Anything, count, 6 + seed % 7, dests=load)
+    question = build_problem(Anything, count, 6 + seed % 7, dests=load)
     barriers = w.Barriers(chance.choice((ODD, f.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
     run, worlds = (
         Run(question.calls, question.bounds),
-        Worlds(Points(question.calls, lift(Anything()), count), barriers),
+        InterpretationBuilder(EventGraph(question.calls, translate_direct(Anything()), count), barriers),
     )
     situations = list(random_run(run, worlds, order, chance))
     top = max(run.states.values())
-    always, waited, answers = timeless(run, worlds, top), {}, set()
-    axioms = {step: w.axioms(step, load) for step in ("start", "send", "receive", "internal")}
-    world = World(count, range(-1, top + 1), always, {})
-    assert all(map(world.value, axioms["start"]))
-    assert order == "any" or agrees(world, w.IN_ORDER, {w.DELIVERED_BEFORE: always[w.DELIVERED_BEFORE]})
+    always, waited, answers = immutable_tables(run, worlds, top), {}, set()
+    axioms = {step: w.weak_axioms(step, load) for step in ("start", "send", "receive", "internal")}
+    world = Interpretation(count, range(-1, top + 1), always, {})
+    assert all(map(world.evaluate, axioms["start"]))
+    assert order == "any" or definitions_match(
+        world, w.FIFO_DEFINITIONS, {w.DELIVERED_BEFORE: always[w.DELIVERED_BEFORE]}
+    )
 
     def view(p, local):
-        tables = worlds.of_state(p, local.state, local.past).tables
+        tables = worlds.interpret_state(p, local.state, local.past).tables
         return {symbol: tables[symbol] for symbol in OF_STATE}
 
     for step, p, before, transit, after in situations:
         copy, variables = {}, {ME: p, DEPENDS_ON: after.past.events[-1].depends_on if after else 0}
         if transit:
             copy = {
-                s: table for s, table in worlds.of_copy(transit.packet, transit.sent).tables.items() if s in OF_COPY
+                s: table
+                for s, table in worlds.interpret_copy(transit.packet, transit.sent).tables.items()
+                if s in OF_COPY
             }
             variables |= zip((SENDER, NUMBER), transit.sent.id, strict=True)
-        world = World(count, range(-1, top + 1), always | view(p, before) | copy, variables)
-        assert [i for i, x in enumerate(axioms[step]) if x not in axioms["start"] and not world.value(x)] == []
-        assert before.state or agrees(world, w.after("start", barriers), view(p, before))
+        world = Interpretation(count, range(-1, top + 1), always | view(p, before) | copy, variables)
+        assert [i for i, x in enumerate(axioms[step]) if x not in axioms["start"] and not world.evaluate(x)] == []
+        assert before.state or definitions_match(world, w.views_after("start", barriers), view(p, before))
         if after:
-            assert all(map(world.value, w.dependencies(step)))
-            assert agrees(world, w.after(step, barriers), view(p, after) | (copy if step == "send" else {}))
+            assert all(map(world.evaluate, w.dependency_axioms(step)))
+            assert definitions_match(
+                world, w.views_after(step, barriers), view(p, after) | (copy if step == "send" else {})
+            )
         if step == "send":
-            now = [world.value(wait(k), {k: q}) for wait in WAITS.values() for q in run.processes]
+            now = [world.evaluate(wait(k), {k: q}) for wait in WAIT_RULES.values() for q in run.processes]
             assert all(a <= b for a, b in zip(waited.get(p, now), now, strict=True))
             waited[p] = now
         if step == "receive":
@@ -139,16 +145,20 @@ def check_run(seed, order):
 def check_copy(world, sent, missing, order):
     def messages(term):
         return {
-            (q, n) for q in world.domains[f.PROCESS] for n in world.domains[f.INT] if world.value(term, {k: q, t: n})
+            (q, n) for q in world.domains[f.PROCESS] for n in world.domains[f.INT] if world.evaluate(term, {k: q, t: n})
         }
 
-    assert messages(w.DEPENDS(SENDER, w.CHOSEN, k, t)) == sent.must_precede()
-    assert messages(f.and_(w.COPY.past.goes(k, t, ME), w.missing(k, t))) == missing
-    lacking = missing & messages(w.COPY.awaited.goes(k, t, ME))
+    assert messages(w.DEPENDS(SENDER, w.COPY_DEPENDS_ON, k, t)) == sent.must_precede()
+    assert messages(f.and_(w.COPY_VIEW.past.has_message_to(k, t, ME), w.missing(k, t))) == missing
+    lacking = missing & messages(w.COPY_VIEW.awaited.has_message_to(k, t, ME))
     if order != "any":
-        assert agrees(world, w.IN_ORDER, {view.delivered: world.tables[view.delivered] for view in w.VIEWS.values()})
-        assert world.value(w.IN_TURN) == all(q != sent.id[0] for q, _ in missing)
-        assert world.value(w.has_all(w.COPY.awaited.known)) == all(q == sent.id[0] for q, _ in lacking)
+        assert definitions_match(
+            world, w.FIFO_DEFINITIONS, {view.delivered: world.tables[view.delivered] for view in w.VIEWS.values()}
+        )
+        assert world.evaluate(w.IN_FIFO_ORDER) == all(q != sent.id[0] for q, _ in missing)
+        assert world.evaluate(w.has_delivered_up_to(w.COPY_VIEW.awaited.known)) == all(
+            q == sent.id[0] for q, _ in lacking
+        )
     assert order != "awaited" or bool(lacking) == bool(messages(w.last_missing(k, t)))
     return bool(lacking)
 

@@ -7,9 +7,9 @@ import threading
 
 import pytest
 
-from browser import console, find, fragment, requests, step_of, text
+from browser import console_messages, current_step, find, fragment, requested_urls, text
 from precede.checker.bounds import Bounds
-from precede.checker.stepping import Stepping
+from precede.checker.stepping import Stepper
 from precede.checker.stepping.server import StepServer
 from schedules import calls_of
 
@@ -18,7 +18,7 @@ BOUNDS = Bounds(3, 3)
 
 @pytest.fixture(scope="module")
 def server():
-    with StepServer(Stepping(calls_of("rst", BOUNDS, ("RST-1b",)), BOUNDS)) as server:
+    with StepServer(Stepper(calls_of("rst", BOUNDS, ("RST-1b",)), BOUNDS)) as server:
         thread = threading.Thread(target=server.serve_forever, daemon=True)
         thread.start()
         yield server
@@ -31,7 +31,7 @@ def opened(browser, server):
     browser.get("about:blank")
     browser.get(server.address)
     yield browser
-    assert console(browser) == []
+    assert console_messages(browser) == []
 
 
 def wait_for(browser, steps):
@@ -40,7 +40,7 @@ def wait_for(browser, steps):
     WebDriverWait(browser, 30).until(lambda b: len(find(b, ".steps li")) == steps + 1)
 
 
-def take(browser, *labels):
+def take_steps(browser, *labels):
     for label in labels:
         steps = len(find(browser, ".steps li")) - 1
         next(button for button in find(browser, ".choices button") if button.text == label).click()
@@ -51,28 +51,28 @@ def press_button(browser, words):
     next(button for button in find(browser, ".others-card button") if button.text == words).click()
 
 
-def test_a_violation_is_stepped_to_by_hand(opened):
-    take(opened, "send 1.1 to 2,3", "receive 1.1 at 2", "send 2.1 to 3", "receive 2.1 at 3")
-    assert step_of(opened) == 4 and "process 3 delivers 2.1 although 1.1" in text(opened, ".verdict")
+def test_stepping_by_hand_reaches_a_violation(opened):
+    take_steps(opened, "send 1.1 to 2,3", "receive 1.1 at 2", "send 2.1 to 3", "receive 2.1 at 3")
+    assert current_step(opened) == 4 and "process 3 delivers 2.1 although 1.1" in text(opened, ".verdict")
     assert "has not been delivered there" in text(opened, ".story-card")
 
 
-def test_a_step_is_undone_and_another_taken_and_the_first_kept_as_a_branch(opened):
-    take(opened, "send 1.1 to 2", "receive 1.1 at 2")
+def test_an_undone_step_is_kept_as_a_branch(opened):
+    take_steps(opened, "send 1.1 to 2", "receive 1.1 at 2")
     press_button(opened, "undo the last step")
     wait_for(opened, 1)
     assert "2 steps, to: receive 1.1 at 2" in text(opened, ".others-card")
-    take(opened, "send 2.1 to 1")
+    take_steps(opened, "send 2.1 to 1")
     press_button(opened, "undo the last step")
     wait_for(opened, 1)
-    take(opened, "receive 1.1 at 2")
+    take_steps(opened, "receive 1.1 at 2")
     assert "receive 1.1 at 2" not in text(opened, ".others-card details")
 
 
 def test_from_an_earlier_state_the_run_branches(opened):
-    take(opened, "send 1.1 to 2", "receive 1.1 at 2")
+    take_steps(opened, "send 1.1 to 2", "receive 1.1 at 2")
     opened.execute_script("document.querySelectorAll('.steps button')[1].click()")
-    assert step_of(opened) == 1
+    assert current_step(opened) == 1
     next(button for button in find(opened, ".choices button") if button.text == "send 3.1 to 1").click()
     from selenium.webdriver.support.ui import WebDriverWait
 
@@ -83,7 +83,7 @@ def test_from_an_earlier_state_the_run_branches(opened):
 
 
 def test_the_address_reopens_the_run(opened):
-    take(opened, "send 2.1 to 1,3", "receive 2.1 at 3")
+    take_steps(opened, "send 2.1 to 1,3", "receive 2.1 at 3")
     where = opened.current_url
     assert "path=" in fragment(opened)
     opened.get("about:blank")
@@ -93,7 +93,7 @@ def test_the_address_reopens_the_run(opened):
 
 
 def test_the_run_is_saved_as_a_trace_and_as_a_scenario(opened):
-    take(opened, "send 1.1 to 2", "receive 1.1 at 2")
+    take_steps(opened, "send 1.1 to 2", "receive 1.1 at 2")
     beginnings = {"save as trace": '{\n "format": "precede-trace"', "save as scenario": "# A run of rst."}
     for words, beginning in beginnings.items():
         saved = opened.execute_async_script(
@@ -105,9 +105,9 @@ def test_the_run_is_saved_as_a_trace_and_as_a_scenario(opened):
         assert saved.startswith(beginning)
 
 
-def test_only_its_own_server_is_asked(opened, server):
-    requests(opened)
-    take(opened, "send 1.1 to 2")
-    assert {address.split("/")[2] for address in requests(opened) if address.startswith("http")} == {
+def test_the_page_contacts_only_its_own_server(opened, server):
+    requested_urls(opened)
+    take_steps(opened, "send 1.1 to 2")
+    assert {address.split("/")[2] for address in requested_urls(opened) if address.startswith("http")} == {
         f"127.0.0.1:{server.port}"
     }

@@ -9,7 +9,7 @@ from tla_runs import counts, engine, needs_java, tlc
 
 pytestmark = needs_java
 
-LOSSY = "Delivery NoNeedlessDelay"
+UNAFFECTED_PROPERTIES = "Delivery NoNeedlessDelay"
 """Properties that still hold under a reading that violates causal order, so that TLC explores all states."""
 
 
@@ -24,25 +24,29 @@ LOSSY = "Delivery NoNeedlessDelay"
             "jang",
             Bounds(processes=3, sends=2, channel="unordered", self_addressed="network"),
             "J-1b",
-            LOSSY,
+            UNAFFECTED_PROPERTIES,
             marks=pytest.mark.sweep,
         ),
         pytest.param(
             "jang",
             Bounds(processes=3, sends=2, channel="fifo", self_addressed="network"),
             "J-1b",
-            LOSSY,
+            UNAFFECTED_PROPERTIES,
             marks=pytest.mark.sweep,
         ),
         pytest.param(
             "jang",
             Bounds(processes=3, sends=2, channel="fifo-delivery", self_addressed="network"),
             "J-1b",
-            LOSSY,
+            UNAFFECTED_PROPERTIES,
             marks=pytest.mark.sweep,
         ),
         pytest.param(
-            "rst", Bounds(processes=3, sends=2, channel="fifo-arrival"), "RST-1c", LOSSY, marks=pytest.mark.sweep
+            "rst",
+            Bounds(processes=3, sends=2, channel="fifo-arrival"),
+            "RST-1c",
+            UNAFFECTED_PROPERTIES,
+            marks=pytest.mark.sweep,
         ),
         pytest.param("jang", Bounds(processes=3, sends=3), "J-7d", "CausalOrder Delivery", marks=pytest.mark.sweep),
         pytest.param(
@@ -93,9 +97,14 @@ def test_an_own_copy_that_waits_at_the_send_stays_in_transit(model, reading, des
 
 
 @pytest.mark.sweep
-def test_fifo_channels_take_away_states_where_the_algorithm_does_not_order_a_channel_itself():
+def test_fifo_channels_remove_states_if_the_algorithm_allows_overtaking():
     unordered, fifo = (
-        tlc("jang", Bounds(processes=3, sends=2, channel=channel, self_addressed="network"), "J-1b", LOSSY)
+        tlc(
+            "jang",
+            Bounds(processes=3, sends=2, channel=channel, self_addressed="network"),
+            "J-1b",
+            UNAFFECTED_PROPERTIES,
+        )
         for channel in ("unordered", "fifo")
     )
     assert (unordered.distinct_states, fifo.distinct_states) == (5257, 5131)

@@ -11,13 +11,13 @@ import provable_groups
 import provable_habits
 import provable_protocols
 from precede.checker.cli import run
-from precede.checker.tlc.declared import MODULES, source_of
+from precede.checker.tlc.declared import SPEC_MODULES, read_module
 
 FILE = provable.__file__
 needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
 
 
-def compared(capsys, *words):
+def compare_with_tlc(capsys, *words):
     capsys.readouterr()
     code = run(["tlc", *words, "--sends=2", "--json=-"])
     out, err = capsys.readouterr()
@@ -27,7 +27,7 @@ def compared(capsys, *words):
 
 
 def test_the_module_reads_like_the_model_and_an_edited_one_is_kept(tmp_path, capsys):
-    assert run(["tlc", "rst", "--write-spec", str(tmp_path)]) == 0 and MODULES["rst"] == "RST"
+    assert run(["tlc", "rst", "--write-spec", str(tmp_path)]) == 0 and SPEC_MODULES["rst"] == "RST"
     text = (tmp_path / "RSTModel.tla").read_text()
     assert "Control(i, msg, to) == SENT[i]" in text and "UNCHANGED DELIV" in text
     assert r"\A k \in Procs : packet.control[k][packet.to] <= DELIV[packet.to][k]" in text
@@ -37,7 +37,7 @@ def test_the_module_reads_like_the_model_and_an_edited_one_is_kept(tmp_path, cap
 
 
 @pytest.mark.parametrize("text", ["", "---- MODULE A ----\nEXTENDS A\n===="])
-def test_a_file_that_is_no_specification_gets_one_line(tmp_path, capsys, text):
+def test_an_invalid_specification_is_a_one_line_error(tmp_path, capsys, text):
     (tmp_path / "A.tla").write_text(text)
     assert run(["tlc", "rst", "--spec", str(tmp_path / "A.tla")]) == 150
     assert len(capsys.readouterr().err.splitlines()) == 1
@@ -53,11 +53,11 @@ def test_a_module_of_the_user_is_compared_state_by_state(tmp_path, capsys):
     run(["tlc", f"{FILE}:Slices", "--write-spec", str(tmp_path)])
     file = tmp_path / "SlicesModel.tla"
     file.write_text(file.read_text().replace("x_ >= y_", "x_ <= y_"))
-    code, common, different = compared(capsys, f"{FILE}:Slices", f"--spec={file}")
+    code, common, different = compare_with_tlc(capsys, f"{FILE}:Slices", f"--spec={file}")
     assert code == 1 and common and different
-    file.write_text(source_of("BSS").replace("MODULE BSS", "MODULE Own"))
+    file.write_text(read_module("BSS").replace("MODULE BSS", "MODULE Own"))
     (tmp_path / "own.py").write_text("from precede.models.bss import BSS\nclass Own(BSS): pass")
-    assert compared(capsys, f"{tmp_path / 'own.py'}:Own", f"--spec={file}") == (0, 124, 0)
+    assert compare_with_tlc(capsys, f"{tmp_path / 'own.py'}:Own", f"--spec={file}") == (0, 124, 0)
 
 
 @needs_java
@@ -68,7 +68,7 @@ def test_a_module_of_the_user_is_compared_state_by_state(tmp_path, capsys):
     "Minimum": 484,
 }.items())  # fmt: skip
 def test_the_generated_module_has_the_states_of_the_model(capsys, model, states):
-    assert compared(capsys, f"{FILE}:{model}" if model.istitle() else model, "--generate") == (0, states, 0)
+    assert compare_with_tlc(capsys, f"{FILE}:{model}" if model.istitle() else model, "--generate") == (0, states, 0)
 
 
 @needs_java
@@ -78,9 +78,9 @@ def test_the_generated_module_has_the_states_of_the_model(capsys, model, states)
     "differential-clocks", "Sequencer", "BSSSortedPairs", "ks-differences", "GroupsAll", "GroupsPairs", "Sliced",
     "Summed", "NonZero", "Modes", "Enumerated",
 ])  # fmt: skip
-def test_so_has_the_module_of_a_model_with_signals_buffers_or_queues(capsys, words):
+def test_modules_with_signals_buffers_or_queues_have_the_states_of_the_model(capsys, words):
     model, *options = words.split()
     modules = provable_protocols, provable_counters, provable_groups, provable_habits
     files = [f"{module.__file__}:" for module in modules if hasattr(module, model)]
-    code, common, different = compared(capsys, "".join([*files, model]), "--generate", *options)
+    code, common, different = compare_with_tlc(capsys, "".join([*files, model]), "--generate", *options)
     assert (code, different) == (0, 0) and common > 100

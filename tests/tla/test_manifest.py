@@ -12,46 +12,46 @@ from pathlib import Path
 
 import pytest
 
-from precede.checker.analyses.tlc_runs import carry_out
+from precede.checker.analyses.tlc_runs import run_entry
 from precede.checker.calls import ModelCalls
-from precede.checker.engine import explore, whole_states
+from precede.checker.engine import explore, iter_full_states
 from precede.checker.properties import select_properties
 from precede.checker.tlc import compare_states, run_tlc
-from precede.checker.tlc.declared import MODULES
-from precede.checker.tlc.manifest import manifest
-from slow_cases import quick
+from precede.checker.tlc.declared import SPEC_MODULES
+from precede.checker.tlc.manifest import read_manifest
+from slow_cases import sweep_except
 from tla_runs import needs_java
 
 FOLDER = Path(str(resources.files("precede.tla")))
 MANUAL = (FOLDER / "README.md").read_text()
-RUNS = {run.name: run for run in manifest()}
+RUNS = {run.name: run for run in read_manifest()}
 SMALL = [name for name, run in RUNS.items() if run.size == "small"]
 LARGE = [name for name, run in RUNS.items() if run.size == "large"]
 FAILS = [name for name, run in RUNS.items() if run.size == "fails"]
-OF_EVERY_TEST = ("RST",)
+QUICK_TLC_RUNS = ("RST",)
 """The small runs that TLC does by default."""
 
 
-def test_every_run_has_a_name_of_its_own_and_every_specification_a_small_and_a_large_one():
-    assert len(RUNS) == len(manifest())
+def test_run_names_are_unique_and_each_specification_has_a_small_and_a_large_run():
+    assert len(RUNS) == len(read_manifest())
     for size in ("small", "large"):
-        assert {run.model for run in manifest() if run.size == size} == set(MODULES)
-    assert all(run.name == run.module for run in manifest() if run.size == "small")
+        assert {run.model for run in read_manifest() if run.size == size} == set(SPEC_MODULES)
+    assert all(run.name == run.module for run in read_manifest() if run.size == "small")
 
 
 def test_the_configurations_in_the_folder_are_those_of_the_manifest():
     found = {str(path.relative_to(FOLDER)): path.read_text() for path in FOLDER.rglob("*.cfg")}
-    assert found == {run.path: run.configuration for run in manifest()}
+    assert found == {run.path: run.configuration for run in read_manifest()}
 
 
-def test_every_module_is_there_and_no_other():
+def test_the_folder_has_exactly_the_expected_modules():
     shared = {"CausalHistory", "CausalMulticast", "CausalSystem", "CausalTransport", "CausalWorkload", "KSArrival",
               "KSLog", "Permits", "SemanticHistory", "SemanticMulticast"}  # fmt: skip
-    assert {path.stem for path in FOLDER.glob("*.tla")} == set(MODULES.values()) | shared
+    assert {path.stem for path in FOLDER.glob("*.tla")} == set(SPEC_MODULES.values()) | shared
 
 
 @pytest.mark.parametrize(
-    "name", quick([*SMALL, *FAILS], lambda name: name not in ("Synchronous", "SerialisedBroadcast", "KS-8a"))
+    "name", sweep_except([*SMALL, *FAILS], lambda name: name not in ("Synchronous", "SerialisedBroadcast", "KS-8a"))
 )
 def test_precede_finds_what_the_manifest_says(name):
     check_with_precede(name)
@@ -78,7 +78,7 @@ def check_with_precede(name):
 
 @pytest.mark.sweep
 @needs_java
-@pytest.mark.parametrize("name", quick(SMALL, OF_EVERY_TEST))
+@pytest.mark.parametrize("name", sweep_except(SMALL, QUICK_TLC_RUNS))
 def test_tlc_finds_what_the_manifest_says_and_the_states_of_precede(name, tmp_path):
     run = RUNS[name]
     loaded, dump = run.loaded, tmp_path / "states.dump"
@@ -89,7 +89,7 @@ def test_tlc_finds_what_the_manifest_says_and_the_states_of_precede(name, tmp_pa
     assert (found.verdict, found.distinct_states) == ("holds", run.states)
     assert (found.transitions, found.depth) == (run.transitions, run.depth)
     calls = ModelCalls(loaded, run.bounds)
-    sets = compare_states(run.model, whole_states(calls, run.bounds), dump, run.bounds.channel)
+    sets = compare_states(run.model, iter_full_states(calls, run.bounds), dump, run.bounds.channel)
     assert (sets.common, sets.only_ours, sets.only_tlc) == (run.states, 0, 0)
 
 
@@ -97,13 +97,13 @@ def test_tlc_finds_what_the_manifest_says_and_the_states_of_precede(name, tmp_pa
 @pytest.mark.sweep
 @pytest.mark.parametrize("name", [*LARGE, *FAILS])
 def test_tlc_and_precede_find_what_the_manifest_says(name):
-    assert carry_out(RUNS[name]).differences == ()
+    assert run_entry(RUNS[name]).differences == ()
 
 
 def test_the_table_of_the_manual_is_that_of_the_manifest():
     rows = re.findall(r"^\| `(\w+)\.tla` \| (\S+) \| ([\d,]+) \| ([\d,]+) \| (\d+) \|", MANUAL, re.MULTILINE)
     assert rows == [
         (run.module, run.model, f"{run.states:,}", f"{run.transitions:,}", str(run.depth))
-        for run in manifest()
+        for run in read_manifest()
         if run.size == "small"
     ]

@@ -6,7 +6,7 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.loading import load_model
-from precede.checker.tlc.declared import MODULES as ALL
+from precede.checker.tlc.declared import SPEC_MODULES as ALL
 from tla_runs import MODELS, counts, needs_java, properties_of, state_sets
 
 pytestmark = needs_java
@@ -22,7 +22,7 @@ pytestmark = needs_java
     ],
     ids=["3 processes, 3 multicasts", "4 processes, 2 multicasts"],
 )
-def test_the_states_are_the_same_and_as_many_as_known(model, bounds, expected):
+def test_the_state_sets_are_equal_and_have_the_known_size(model, bounds, expected):
     tlc, sets = state_sets(model, bounds, properties=properties_of(model, ""))
     assert counts(tlc) == expected
     assert (sets.common, sets.only_ours, sets.only_tlc) == (expected[1], 0, 0)
@@ -30,7 +30,7 @@ def test_the_states_are_the_same_and_as_many_as_known(model, bounds, expected):
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("model", ALL)
-def test_the_states_of_three_sends_of_the_widest_load_are_the_same(model):
+def test_the_state_sets_of_every_specification_are_equal_for_three_sends(model):
     form = load_model(model).model
     bounds = Bounds(processes=3, sends=3, dests=form.load, channel=form.channel)
     tlc, sets = state_sets(model, bounds)

@@ -10,13 +10,20 @@ import pytest
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.tlc import run_tlc
-from precede.checker.tlc.declared import MODULES
-from precede.checker.tlc.transitions import Numbers, State, Transition, changes, steps_of_precede, steps_of_tlc
-from slow_cases import quick
+from precede.checker.tlc.declared import SPEC_MODULES
+from precede.checker.tlc.transitions import (
+    State,
+    StateNumbering,
+    Transition,
+    describe_changes,
+    iter_precede_transitions,
+    iter_tlc_transitions,
+)
+from slow_cases import sweep_except
 from tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
-FIVE = [("rst", ""), ("ks", ""), ("jang", ""), ("gk", ""), ("sa", "K=1")]
+MAIN_MODELS = [("rst", ""), ("ks", ""), ("jang", ""), ("gk", ""), ("sa", "K=1")]
 
 
 class TransitionSets(NamedTuple):
@@ -36,9 +43,9 @@ class TransitionSets(NamedTuple):
 def compare_transitions(calls: ModelCalls, bounds: Bounds, graph: Path) -> TransitionSets:
     """Compare the engine's transitions with those of TLC in `graph`. Raises EnvironmentProblem where that is no such
     file."""
-    number = Numbers()
-    ours = set(steps_of_precede(calls, bounds, number))
-    theirs = set(steps_of_tlc(graph, number))
+    number = StateNumbering()
+    ours = set(iter_precede_transitions(calls, bounds, number))
+    theirs = set(iter_tlc_transitions(graph, number))
     states = number.states
     examples = [f"only in precede: {_in_words(t, states)}" for t in sorted(ours - theirs)[:3]]
     examples += [f"only in TLC: {_in_words(t, states)}" for t in sorted(theirs - ours)[:3]]
@@ -46,10 +53,10 @@ def compare_transitions(calls: ModelCalls, bounds: Bounds, graph: Path) -> Trans
 
 
 def _in_words(transition: Transition, states: list[State]) -> str:
-    return f"{transition.action}: {changes(dict(states[transition.before]), dict(states[transition.after]))}"
+    return f"{transition.action}: {describe_changes(dict(states[transition.before]), dict(states[transition.after]))}"
 
 
-def relations(model, sends, folder, readings="", settings="", other=None):
+def compare_graphs(model, sends, folder, readings="", settings="", other=None):
     """Compare TLC's graph under `readings` with the engine's under `other` (by default the same readings)."""
     calls = calls_of(model, readings, Bounds(), settings)
     bounds = Bounds(processes=3, sends=sends, dests=calls.model.load, channel=calls.model.channel)
@@ -59,29 +66,29 @@ def relations(model, sends, folder, readings="", settings="", other=None):
     return found, compare_transitions(ours, bounds, graph)
 
 
-@pytest.mark.parametrize(("model", "settings"), quick(FIVE, lambda case: case[0] == "rst"))
+@pytest.mark.parametrize(("model", "settings"), sweep_except(MAIN_MODELS, lambda case: case[0] == "rst"))
 def test_every_labelled_transition_is_the_same(model, settings, tmp_path):
-    found, sets = relations(model, 2, tmp_path, settings=settings)
+    found, sets = compare_graphs(model, 2, tmp_path, settings=settings)
     assert (sets.common, sets.only_ours, sets.only_tlc) == (found.transitions, 0, 0)
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize(("model", "settings"), FIVE)
+@pytest.mark.parametrize(("model", "settings"), MAIN_MODELS)
 def test_every_labelled_transition_of_three_sends_is_the_same(model, settings, tmp_path):
-    found, sets = relations(model, 3, tmp_path, settings=settings)
+    found, sets = compare_graphs(model, 3, tmp_path, settings=settings)
     assert sets.common == found.transitions and sets.equal
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("model", [model for model in MODULES if model not in dict(FIVE)])
+@pytest.mark.parametrize("model", [model for model in SPEC_MODULES if model not in dict(MAIN_MODELS)])
 def test_every_labelled_transition_of_any_specification_is_the_same(model, tmp_path):
-    found, sets = relations(model, 2, tmp_path)
+    found, sets = compare_graphs(model, 2, tmp_path)
     assert sets.common == found.transitions and sets.equal
 
 
 @pytest.mark.sweep
 def test_another_reading_has_other_transitions_and_an_example_says_which(tmp_path):
-    _, sets = relations("jang", 2, tmp_path, readings="J-7b", other="J-7a")
+    _, sets = compare_graphs("jang", 2, tmp_path, readings="J-7b", other="J-7a")
     assert sets.only_ours and sets.only_tlc
     assert sets.examples[0].startswith("only in precede: ") and "CI becomes" in " ".join(sets.examples)
 
@@ -89,5 +96,5 @@ def test_another_reading_has_other_transitions_and_an_example_says_which(tmp_pat
 @pytest.mark.sweep
 @pytest.mark.parametrize(("model", "readings"), [("cykas", "CY-4b"), ("isolated-buffers", "IB-2b")])
 def test_the_transitions_of_held_back_and_evicted_messages_are_the_same(model, readings, tmp_path):
-    found, sets = relations(model, 3, tmp_path, readings=readings)
+    found, sets = compare_graphs(model, 3, tmp_path, readings=readings)
     assert sets.common == found.transitions and sets.equal

@@ -13,15 +13,15 @@ from precede.checker.engine import explore
 from precede.checker.loading import load_model
 from precede.checker.result import ReceiveEvent, SendEvent
 from precede.checker.run import Run
-from precede.checker.tlc.declared import MODULES
-from precede.checker.tlc.validating import validate
+from precede.checker.tlc.declared import SPEC_MODULES
+from precede.checker.tlc.validating import validate_trace
 from precede.models.ks import KS
 from schedules import random_schedule
-from slow_cases import quick
+from slow_cases import sweep_except
 from tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
-THREE = Bounds(processes=3, sends=3)
+THREE_SENDS = Bounds(processes=3, sends=3)
 TRIANGLE = (
     SendEvent(1, frozenset({2, 3})),
     ReceiveEvent(3, (1, 1)),
@@ -44,13 +44,13 @@ class ForgetsToPurge(KS):
 
 @pytest.mark.sweep
 def test_a_run_of_the_model_is_one_of_the_specification():
-    found = validate(calls_of("ks", "", THREE), THREE, TRIANGLE)
+    found = validate_trace(calls_of("ks", "", THREE_SENDS), THREE_SENDS, TRIANGLE)
     assert (found.refused, found.exit_code, found.steps) == (None, 0, 5)
     assert found.explanation == "the specification allows the run: all 5 steps"
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("model", quick(MODULES, ["centralised"]))
+@pytest.mark.parametrize("model", sweep_except(SPEC_MODULES, ["centralised"]))
 def test_a_random_run_of_every_model_is_one_of_its_specification(model):
     """Models that accept every packet on arrival get FIFO channels: a specification cannot tell equal packets apart.
 
@@ -61,7 +61,7 @@ def test_a_random_run_of_every_model_is_one_of_its_specification(model):
     bounds = Bounds(3, 4, dests=loaded.model.load, channel=channel)
     calls = ModelCalls(loaded, bounds)
     schedule = random_schedule(Run(calls, bounds), 14, seed=3)
-    found = validate(calls, bounds, schedule)
+    found = validate_trace(calls, bounds, schedule)
     assert (found.exit_code, found.steps) == (0, len(schedule)), found.explanation
 
 
@@ -70,22 +70,22 @@ def test_a_run_of_many_sends_of_one_process_is_followed_to_its_end():
     bounds = Bounds(3, 25)
     sends = [SendEvent(1, frozenset({2, 3}))] * 24
     run_ = (*sends, ReceiveEvent(2, (1, 1)), SendEvent(2, frozenset({3})), ReceiveEvent(3, (1, 1)))
-    found = validate(calls_of("rst", "", bounds), bounds, run_, time_limit=100)
+    found = validate_trace(calls_of("rst", "", bounds), bounds, run_, time_limit=100)
     assert found.explanation == "the specification allows the run: all 27 steps"
 
 
 def test_a_wrong_edit_of_the_model_is_noticed_at_the_step_that_shows_it():
-    calls = ModelCalls(replace(load_model("ks"), model=ForgetsToPurge()), THREE)
-    found = validate(calls, THREE, TRIANGLE)
+    calls = ModelCalls(replace(load_model("ks"), model=ForgetsToPurge()), THREE_SENDS)
+    found = validate_trace(calls, THREE_SENDS, TRIANGLE)
     assert (found.refused, found.exit_code) == (3, 1)
     assert found.explanation.startswith("the specification does not allow step 3 (send 3.1 to 2): LOG[3] has ")
 
 
 @pytest.mark.sweep
 def test_a_shortest_counterexample_is_one_of_the_specification(tmp_path, capsys):
-    calls = calls_of("rst", "RST-2b", THREE)
-    (broken,) = explore(calls, THREE, ("CausalOrder",)).properties
-    assert validate(calls, THREE, broken.witness.schedule).refused is None
+    calls = calls_of("rst", "RST-2b", THREE_SENDS)
+    (broken,) = explore(calls, THREE_SENDS, ("CausalOrder",)).properties
+    assert validate_trace(calls, THREE_SENDS, broken.witness.schedule).refused is None
 
 
 def test_the_command_validates_a_trace_and_refuses_one_of_another_model(tmp_path, capsys):
@@ -100,8 +100,8 @@ def test_the_command_validates_a_trace_and_refuses_one_of_another_model(tmp_path
     assert "is not a run of the current model" in capsys.readouterr().err
 
 
-def test_of_a_run_without_steps_the_specification_allows_nothing():
-    found = validate(calls_of("ks", "", THREE), THREE, ())
+def test_validating_an_empty_run_is_incomplete():
+    found = validate_trace(calls_of("ks", "", THREE_SENDS), THREE_SENDS, ())
     assert (found.exit_code, found.refused) == (3, None)
     assert found.explanation.startswith("incomplete: the run has no steps")
 

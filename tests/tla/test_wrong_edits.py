@@ -5,14 +5,14 @@ from __future__ import annotations
 import pytest
 
 from precede.checker.bounds import Bounds
-from precede.checker.engine import whole_states
+from precede.checker.engine import iter_full_states
 from precede.checker.tlc import compare_states, run_tlc, running
 from precede.checker.tlc.configuration import write_specification
-from slow_cases import quick
+from slow_cases import sweep_except
 from tla_runs import calls_of, counts, engine, needs_java, tlc
 
 pytestmark = needs_java
-TWO = Bounds(processes=3, sends=2)
+TWO_SENDS = Bounds(processes=3, sends=2)
 
 EDITS = [
     ("ks", "KSLog", "LogAfterSend(L, M) == Purge(Struck(L, M.dests) \\cup {OwnEntry(M)})",
@@ -24,7 +24,7 @@ EDITS = [
 ]  # fmt: skip
 
 
-def edited(monkeypatch, module, old, new):
+def mutate_specification(monkeypatch, module, old, new):
     """Make TLC read `module` with `old` replaced by `new`."""
 
     def write(folder, model, cfg):
@@ -38,17 +38,19 @@ def edited(monkeypatch, module, old, new):
 
 
 @pytest.mark.parametrize(
-    ("model", "module", "old", "new"), quick(EDITS, lambda edit: edit[0] == "rst"), ids=[edit[0] for edit in EDITS]
+    ("model", "module", "old", "new"),
+    sweep_except(EDITS, lambda edit: edit[0] == "rst"),
+    ids=[edit[0] for edit in EDITS],
 )
 def test_a_wrong_edit_changes_the_verdict_or_the_states(monkeypatch, tmp_path, model, module, old, new):
-    calls = calls_of(model, "", TWO)
-    edited(monkeypatch, module, old, new)
+    calls = calls_of(model, "", TWO_SENDS)
+    mutate_specification(monkeypatch, module, old, new)
     dump = tmp_path / "states.dump"
-    found = run_tlc(model, calls.loaded.readings, TWO, (), dump=dump)
+    found = run_tlc(model, calls.loaded.readings, TWO_SENDS, (), dump=dump)
     if found.verdict == "holds":
-        assert not compare_states(model, whole_states(calls, TWO), dump).equal
+        assert not compare_states(model, iter_full_states(calls, TWO_SENDS), dump).equal
 
 
 @pytest.mark.sweep
 def test_without_an_edit_they_agree():
-    assert counts(tlc("ks", TWO)) == counts(engine("ks", TWO))
+    assert counts(tlc("ks", TWO_SENDS)) == counts(engine("ks", TWO_SENDS))

@@ -13,24 +13,24 @@ REFERENCE = tomllib.loads((Path(__file__).parent / "reference.toml").read_text()
 IDS = [row.id for row in load_registry()]
 
 
-def has(id: str) -> bool:
+def is_registered(id: str) -> bool:
     """Whether the registry has the row, or one for each model or case of it: X-4a-gk, KS-25ax, C-KS-SC-SYNC."""
     return any(own == id or (own.startswith(id) and not own[len(id)].isdigit()) for own in IDS)
 
 
-def test_the_reference_has_so_many_rows():
+def test_the_reference_has_the_expected_number_of_rows():
     assert len(REFERENCE["claims"]) == len(set(REFERENCE["claims"])) == 84
     assert len(REFERENCE["readings"]) == 135
     assert sum(len(letters) or 1 for letters in REFERENCE["readings"].values()) == 354
 
 
 def test_every_claim_of_the_reference_is_in_the_registry():
-    assert [id for id in REFERENCE["claims"] if not has(id)] == []
+    assert [id for id in REFERENCE["claims"] if not is_registered(id)] == []
 
 
 def test_every_variant_of_the_reference_is_in_the_registry():
     wanted = [row + letter for row, letters in REFERENCE["readings"].items() for letter in letters or [""]]
-    assert [id for id in wanted if not has(id)] == []
+    assert [id for id in wanted if not is_registered(id)] == []
 
 
 def test_every_variant_of_a_model_is_in_the_registry():
@@ -39,7 +39,10 @@ def test_every_variant_of_a_model_is_in_the_registry():
         (id, letter) for model in CATALOG.values() for id, (_, reading) in model.readings().items()
         for letter in reading.variants
     }  # fmt: skip
-    assert sorted(id + letter for id, letter in offered if not has(id + letter) and not in_compound(id, letter)) == []
+    assert (
+        sorted(id + letter for id, letter in offered if not is_registered(id + letter) and not in_compound(id, letter))
+        == []
+    )
 
 
 def in_compound(id: str, letter: str) -> bool:

@@ -14,16 +14,16 @@ from precede.checker.verdicts.loading import parse_rows
 from registry_sessions import session_of
 
 
-def rows_of(*evidence, verdict="refuted", id="KS-2a"):
+def make_rows(*evidence, verdict="refuted", id="KS-2a"):
     text = f'[questions]\nKS-2 = "?"\n[[row]]\nid = "{id}"\nabout = "ks"\nstatement = "."\nverdict = "{verdict}"\n'
     return parse_rows(text + "".join(f"[[row.evidence]]\n{lines}\n" for lines in evidence), "x.toml")
 
 
-REDUNDANT = 'run = "check ks --reading KS-2a --sends 3"\nexpect = { Minimality = "violated 5" }'
+MINIMALITY_EVIDENCE = 'run = "check ks --reading KS-2a --sends 3"\nexpect = { Minimality = "violated 5" }'
 
 
-def test_what_is_not_as_expected_is_named():
-    wrong = rows_of(REDUNDANT.replace("5", "4"), verdict="holds up to")
+def test_differences_from_the_expected_results_are_listed():
+    wrong = make_rows(MINIMALITY_EVIDENCE.replace("5", "4"), verdict="holds up to")
     (found,) = session_of(wrong).decide()
     assert found.differences() == [
         ("`check ks --reading KS-2a --sends 3`, Minimality", "violated 4", "violated 5"),
@@ -31,41 +31,41 @@ def test_what_is_not_as_expected_is_named():
     ]
 
 
-def test_a_length_that_is_not_told_is_not_compared_and_a_property_that_is_not_is():
-    (found,) = session_of(rows_of(REDUNDANT.replace(" 5", ""))).decide()
+def test_the_verdict_is_always_compared_and_the_length_only_if_given():
+    (found,) = session_of(make_rows(MINIMALITY_EVIDENCE.replace(" 5", ""))).decide()
     assert found.differences() == []
-    (found,) = session_of(rows_of(REDUNDANT.replace("violated 5", "holds"), verdict="refuted")).decide()
+    (found,) = session_of(make_rows(MINIMALITY_EVIDENCE.replace("violated 5", "holds"), verdict="refuted")).decide()
     assert found.differences() == [("`check ks --reading KS-2a --sends 3`, Minimality", "holds", "violated 5")]
 
 
-def test_rows_that_ask_of_the_same_runs_share_one_exploration(monkeypatch):
+def test_rows_with_the_same_model_and_bounds_share_one_exploration(monkeypatch):
     asked = []
-    original = exploring.examine
+    original = exploring.model_check
 
     def counting(question, on_progress):
         asked.append(question.properties)
         return original(question, on_progress)
 
-    monkeypatch.setattr(exploring, "examine", counting)
+    monkeypatch.setattr(exploring, "model_check", counting)
     other = 'run = "check ks --sends 3 --processes 3 --reading KS-2a"\nexpect = { CausalOrder = "holds" }'
-    rows = [*rows_of(REDUNDANT), *rows_of(other, id="KS-2b")]
+    rows = [*make_rows(MINIMALITY_EVIDENCE), *make_rows(other, id="KS-2b")]
     first, second = session_of(rows).decide()
     assert asked == [("Minimality", "CausalOrder")]
     assert (first.verdict, second.verdict) == ("refuted", "holds up to")
     assert list(first.carried[0].outcomes) == ["Minimality"]
 
 
-def test_a_repair_shows_and_does_not_decide():
+def test_evidence_of_a_repair_does_not_affect_the_verdict():
     repair = 'run = "check ks --sends 2"\nexpect = { Minimality = "holds" }\nrepair = true'
-    (found,) = session_of(rows_of(REDUNDANT, repair)).decide()
+    (found,) = session_of(make_rows(MINIMALITY_EVIDENCE, repair)).decide()
     assert (found.verdict, len(found.carried), found.aspects["exactness"]) == ("refuted", 2, "refuted")
 
 
-def test_a_reading_without_an_effect_has_the_behaviour_of_the_default_and_a_broken_one_has_not():
+def test_a_reading_has_no_effect_if_its_behaviour_equals_the_default():
     same = 'run = "behaviour ks --reading KS-14b --sends 2"\nexpect = { behaviour = "same" }'
     other = 'run = "behaviour ks --reading KS-6c --sends 2"\nexpect = { behaviour = "differs" }'
-    (first,) = session_of(rows_of(same)).decide()
-    (second,) = session_of(rows_of(other)).decide()
+    (first,) = session_of(make_rows(same)).decide()
+    (second,) = session_of(make_rows(other)).decide()
     assert (first.verdict, second.verdict) == ("no effect", "open")
     assert [d[0] for d in second.differences()] == ["verdict"]
 
@@ -80,14 +80,14 @@ def test_a_reading_without_an_effect_has_the_behaviour_of_the_default_and_a_brok
         ("study jung", "no study is called jung"),
     ],
 )
-def test_a_run_that_is_no_command_is_told_with_its_row(run, wrong):
+def test_an_invalid_command_is_reported_with_its_row(run, wrong):
     with pytest.raises(ConfigurationError, match=f"KS-2a, `{run}`: .*{wrong}"):
-        list(session_of(rows_of(f'run = "{run}"\nexpect = {{ CausalOrder = "holds" }}')).decide())
+        list(session_of(make_rows(f'run = "{run}"\nexpect = {{ CausalOrder = "holds" }}')).decide())
 
 
-def test_an_interrupt_keeps_what_was_decided(monkeypatch, capsys):
+def test_an_interrupt_keeps_the_rows_decided_so_far(monkeypatch, capsys):
     calls = []
-    original = exploring.examine
+    original = exploring.model_check
 
     def interrupted(*arguments, **options):
         calls.append(1)
@@ -95,7 +95,7 @@ def test_an_interrupt_keeps_what_was_decided(monkeypatch, capsys):
             raise KeyboardInterrupt
         return original(*arguments, **options)
 
-    monkeypatch.setattr(exploring, "examine", interrupted)
+    monkeypatch.setattr(exploring, "model_check", interrupted)
     assert run(["readings", "KS-2a", "X-4a-gk", "--quick", "--json", "-"]) == 3
     document = json.loads(capsys.readouterr().out)
     assert [row["id"] for row in document["rows"]] == ["KS-2a"]
@@ -105,13 +105,17 @@ def test_an_interrupt_keeps_what_was_decided(monkeypatch, capsys):
 def test_the_commands_compare_with_the_registry(capsys, monkeypatch):
     assert run(["readings", "KS-2a", "--quick", "--check"]) == 0
     assert "1 row, 0 differences" in capsys.readouterr().out
-    monkeypatch.setattr("precede.checker.verdicts.load_registry", lambda: rows_of(REDUNDANT.replace("5", "4")))
+    monkeypatch.setattr(
+        "precede.checker.verdicts.load_registry", lambda: make_rows(MINIMALITY_EVIDENCE.replace("5", "4"))
+    )
     assert run(["readings", "KS-2a", "--check"]) == 12
     assert "Minimality: expected violated 4, found violated 5" in capsys.readouterr().out
 
 
-def test_what_was_not_asked_has_no_verdict(capsys, monkeypatch):
-    monkeypatch.setattr("precede.checker.verdicts.load_registry", lambda: rows_of(REDUNDANT, verdict="proved"))
+def test_a_row_with_skipped_evidence_has_no_verdict(capsys, monkeypatch):
+    monkeypatch.setattr(
+        "precede.checker.verdicts.load_registry", lambda: make_rows(MINIMALITY_EVIDENCE, verdict="proved")
+    )
     run(["readings", "KS-2a", "--quick", "--json", "-"])
     (row,) = json.loads(capsys.readouterr().out)["rows"]
     assert (row["verdict"], row["whole"], row["expected"]) == (None, False, "proved")

@@ -10,10 +10,10 @@ import pytest
 from precede.checker.cli.evidence import build_task
 from precede.checker.errors import ConfigurationError
 from precede.checker.verdicts.loading import parse_rows
-from precede.checker.verdicts.rows import ENGINES
+from precede.checker.verdicts.rows import EVIDENCE_COMMANDS
 from registry_sessions import session_of
 
-THREE = "3 processes with at most {} multicasts, unordered channels, no self-addressed messages"
+BOUND_TEXT = "3 processes with at most {} multicasts, unordered channels, no self-addressed messages"
 RUNS = {
     "check": ("check rst --reading RST-1b --sends 2", {"CausalOrder": "violated 4", "Delivery": "holds"}, 2),
     "walks": (
@@ -30,7 +30,7 @@ RUNS = {
 }  # fmt: skip
 
 
-def row_of(run, expect, more=""):
+def make_row(run, expect, more=""):
     asked = ", ".join(f'"{name}" = "{text}"' for name, text in expect.items())
     text = '[[row]]\nid = "C-X"\nabout = "ks"\nstatement = "."\nverdict = "open"\n'
     (row,) = parse_rows(f'{text}[[row.evidence]]\nrun = "{run}"\nexpect = {{ {asked} }}\n{more}', "x.toml")
@@ -38,79 +38,81 @@ def row_of(run, expect, more=""):
 
 
 @pytest.mark.parametrize("name", RUNS)
-def test_an_engine_answers_about_the_bound_that_is_known_before(name):
+def test_an_engine_gives_the_expected_results_at_the_announced_bound(name):
     run, expect, bound = RUNS[name]
-    row = row_of(run, expect)
+    row = make_row(run, expect)
     known = build_task(row, row.evidence[0]).bound
     if isinstance(bound, int):
-        assert known == THREE.format(bound)
+        assert known == BOUND_TEXT.format(bound)
     elif isinstance(bound, str):
         assert known.startswith(bound)
     (found,) = session_of([row]).decide()
     assert {name: outcome.text for name, outcome in found.carried[0].outcomes.items()} == expect
-    assert found.carried[0].ran.bound == known
+    assert found.carried[0].result.bound == known
 
 
 def test_every_engine_is_tried_here():
-    assert {run.split()[0] for run, _, _ in RUNS.values()} | {"tlc", "study"} == set(ENGINES)
+    assert {run.split()[0] for run, _, _ in RUNS.values()} | {"tlc", "study"} == set(EVIDENCE_COMMANDS)
 
 
-def test_a_session_refuses_what_proves_nothing_that_is_known():
+def test_a_proof_of_an_unknown_claim_is_refused():
     with pytest.raises(ConfigurationError, match="C-X, `prove`: c-ks-l99 is not among the claims"):
-        list(session_of([row_of("prove", {"C-KS-L99": "proved"})]).decide())
+        list(session_of([make_row("prove", {"C-KS-L99": "proved"})]).decide())
 
 
-def test_a_run_that_fails_is_told_and_does_not_take_the_others_with_it():
-    rows = [row_of("compare gk rst", {"deliveries": "holds"}), row_of("check rst --sends 1", {"Delivery": "holds"})]
+def test_a_failing_run_is_reported_and_the_others_continue():
+    rows = [make_row("compare gk rst", {"deliveries": "holds"}), make_row("check rst --sends 1", {"Delivery": "holds"})]
     failed, decided = session_of(rows).decide()
     assert failed.differences() == [("`compare gk rst`, deliveries", "holds", "failed")]
     assert "semantic dependencies" in failed.carried[0].outcomes["deliveries"].explanation
     assert (failed.verdict, decided.verdict) == ("open", "holds up to")
 
 
-def test_the_other_side_of_behaviour_can_be_named():
-    same = row_of("behaviour rst --reading RST-1b --sends 2", {"behaviour": "same"},
+def test_against_names_the_model_for_a_behaviour_comparison():
+    same = make_row("behaviour rst --reading RST-1b --sends 2", {"behaviour": "same"},
                   'against = "rst --reading RST-1c --sends 2"')  # fmt: skip
     (found,) = session_of([same]).decide()
     assert found.carried[0].outcomes["behaviour"].text == "same"
-    two = row_of("behaviour rst --sends 2", {"behaviour": "holds"}, 'against = "oracle --sends 2"')
+    two = make_row("behaviour rst --sends 2", {"behaviour": "holds"}, 'against = "oracle --sends 2"')
     (found,) = session_of([two]).decide()
     assert (found.carried[0].outcomes["behaviour"].text, found.verdict) == ("holds", "holds up to")
     with pytest.raises(ConfigurationError, match="the two sides are the same"):
-        list(session_of([row_of("behaviour rst --sends 2", {"behaviour": "same"})]).decide())
+        list(session_of([make_row("behaviour rst --sends 2", {"behaviour": "same"})]).decide())
     with pytest.raises(ConfigurationError, match="the two sides have different bounds"):
         list(
-            session_of([row_of("behaviour rst --sends 2", {"behaviour": "same"}, 'against = "rst --sends 1"')]).decide()
+            session_of(
+                [make_row("behaviour rst --sends 2", {"behaviour": "same"}, 'against = "rst --sends 1"')]
+            ).decide()
         )
 
 
 def test_a_scenario_is_found_from_wherever_precede_is_called(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     run = "check chains-two --scenario proofs/scripts/chain_of_three.txt"
-    (found,) = session_of([row_of(run, {"CausalOrder": "violated 6"})]).decide()
+    (found,) = session_of([make_row(run, {"CausalOrder": "violated 6"})]).decide()
     assert found.carried[0].outcomes["CausalOrder"].text == "violated 6"
-    assert found.carried[0].ran.bound.startswith("scenario chain_of_three: ")
+    assert found.carried[0].result.bound.startswith("scenario chain_of_three: ")
 
 
 @pytest.mark.sweep
 @pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
 def test_tlc_answers_by_the_manifest():
-    (found,) = session_of([row_of("tlc --all SES-3c", {"Delivery": "violated 1"})]).decide()
+    (found,) = session_of([make_row("tlc --all SES-3c", {"Delivery": "violated 1"})]).decide()
     assert found.carried[0].outcomes["Delivery"].text == "violated 1"
 
 
 def test_without_java_tlc_decides_nothing(monkeypatch):
     monkeypatch.setenv("PATH", "")
     monkeypatch.delenv("JAVA_HOME", raising=False)
-    (found,) = session_of([row_of("tlc --all SES-3c", {"Delivery": "violated 1"})]).decide()
+    (found,) = session_of([make_row("tlc --all SES-3c", {"Delivery": "violated 1"})]).decide()
     assert (found.verdict, found.carried[0].outcomes["Delivery"].text) == ("open", "incomplete")
-    assert "Java" in found.carried[0].ran.stopped
+    assert "Java" in found.carried[0].result.stopped
 
 
 @pytest.mark.sweep
-def test_a_study_is_simulated_and_judged():
+def test_a_study_is_simulated_and_its_claims_evaluated():
     """About two minutes, with Spark."""
-    row = row_of("study jang --scale 0.001 --seeds 2", {"C-J-F1": "holds", "C-J-F6": "violated"})
+    row = make_row("study jang --scale 0.001 --seeds 2", {"C-J-F1": "holds", "C-J-F6": "violated"})
     (found,) = session_of([row]).decide()
     assert {name: outcome.verdict for name, outcome in found.carried[0].outcomes.items()} == {
         "C-J-F1": "holds", "C-J-F6": "violated",

@@ -11,7 +11,14 @@ from precede.checker.cli import run
 from precede.checker.cli.evidence import build_task
 from precede.checker.errors import SpecificationError, UsageError
 from precede.checker.verdicts import load_registry
-from precede.checker.verdicts.findings import Finding, escaped, findings, load_findings, page, showing
+from precede.checker.verdicts.findings import (
+    Finding,
+    escape_markdown,
+    findings_section,
+    load_findings,
+    main_evidence,
+    render_findings_page,
+)
 from precede.checker.verdicts.loading import parse_rows
 
 ROOT = Path(__file__).parent.parent.parent
@@ -19,7 +26,7 @@ ROOT = Path(__file__).parent.parent.parent
 
 @pytest.fixture(scope="module")
 def text():
-    return page(build_task)
+    return render_findings_page(build_task)
 
 
 def test_every_row_is_on_the_page_and_every_file_it_links_to_is_there(text):
@@ -28,7 +35,7 @@ def test_every_row_is_on_the_page_and_every_file_it_links_to_is_there(text):
     assert [link for link in links if not (ROOT / "models" / "papers" / link).is_file()] == []
 
 
-def test_runs_are_kept_for_refuted_rows_and_pictures_only_where_a_page_links_them():
+def test_only_refuted_rows_have_traces_and_every_picture_is_linked():
     """`precede claims --witnesses checker/verdicts/witnesses`, and readings."""
     folder = ROOT / "checker" / "verdicts" / "witnesses"
     by_form = {form: {file.stem for file in folder.glob(f"*.{form}")} for form in ("json", "txt", "svg")}
@@ -39,23 +46,23 @@ def test_runs_are_kept_for_refuted_rows_and_pictures_only_where_a_page_links_the
 
 def test_findings_name_rows_of_the_registry():
     rows = parse_rows('[[row]]\nid = "C-KS-T4"\nabout = "ks"\nstatement = "s"\nverdict = "open"\n', "x.toml")
-    lines = list(findings(rows, [Finding("title", "text", ("C-KS",))], build_task))
+    lines = list(findings_section(rows, [Finding("title", "text", ("C-KS",))], build_task))
     assert lines[2] == "### 1. title" and lines[6].startswith("- **C-KS-T4** (s): open, no engine decides it.")
     with pytest.raises(UsageError, match="KS-99"):
-        list(findings(rows, [Finding("title", "text", ("KS-99",))], build_task))
+        list(findings_section(rows, [Finding("title", "text", ("KS-99",))], build_task))
     with pytest.raises(SpecificationError, match="'x' has not just title, text and rows"):
         load_findings('[[finding]]\ntitle = "x"\n')
 
 
 def test_a_verdict_shows_the_evidence_that_it_rests_on(text):
     rows = {row.id: row for row in load_registry()}
-    assert showing(rows["KS-2a"]).run == "check ks --reading KS-2a --sends 3"
-    assert showing(rows["C-KS-T4"]).engine == "prove"
+    assert main_evidence(rows["KS-2a"]).run == "check ks --reading KS-2a --sends 3"
+    assert main_evidence(rows["C-KS-T4"]).engine == "prove"
     assert "| refuted, 5 steps | exploration: 3 processes with at most 3 multicasts" in text
 
 
-def test_what_the_registry_says_is_shown_as_it_is():
-    assert escaped("M[*][j] < 2, `M[*] < 2`") == "M[\\*][j] &lt; 2, `M[*] < 2`"
+def test_markdown_is_escaped_outside_code_spans():
+    assert escape_markdown("M[*][j] < 2, `M[*] < 2`") == "M[\\*][j] &lt; 2, `M[*] < 2`"
 
 
 def test_the_command_prints_or_writes_it(text, capsys, tmp_path):

@@ -13,14 +13,14 @@ import pytest
 
 from precede.checker.cli import cli, run
 from precede.checker.cli.evidence import build_task
-from precede.checker.diagram import draw
+from precede.checker.diagram import draw_diagram
 from precede.checker.errors import SpecificationError
 from precede.checker.trace import read_trace
 from precede.checker.verdicts import load_registry, select_rows
-from precede.checker.verdicts.paper_pages import pages
-from precede.checker.verdicts.paper_tables import entry_of
-from precede.checker.verdicts.paper_texts import CITATION, cited, load_texts
-from precede.checker.verdicts.showing import committed
+from precede.checker.verdicts.paper_pages import render_pages
+from precede.checker.verdicts.paper_tables import anchor_id
+from precede.checker.verdicts.paper_texts import CITATION, load_texts, resolve_citation
+from precede.checker.verdicts.showing import find_stored_trace
 
 ROOT = Path(__file__).parents[2]
 PAGES = {file.name: file.read_text("utf-8") for file in (ROOT / "models" / "papers").glob("*.md")}
@@ -34,7 +34,7 @@ def anchors(file: Path) -> set[str]:
 
 
 def test_the_committed_pages_are_current():
-    written = pages(ROWS, build_task)
+    written = render_pages(ROWS, build_task)
     stale = [name for name in written | PAGES if written.get(name) != PAGES.get(name)]
     assert stale == [], "run: precede claims --pages models/papers"
 
@@ -47,14 +47,14 @@ def test_every_row_of_the_registry_is_in_exactly_one_table():
 def test_the_prose_on_a_paper_covers_every_question_about_it():
     for paper in load_texts(ROWS).papers:
         citations = CITATION.findall(paper.results + paper.readings + paper.questions)
-        covered = {entry_of(row) for sign, id in citations for row in cited(ROWS, sign, id)}
-        assert {entry_of(row) for row in ROWS if paper.has(row) and not row.is_claim} - covered == set()
+        covered = {anchor_id(row) for sign, id in citations for row in resolve_citation(ROWS, sign, id)}
+        assert {anchor_id(row) for row in ROWS if paper.includes(row) and not row.is_claim} - covered == set()
 
 
 def test_each_refuting_run_has_at_most_eight_steps_and_respects_its_paper():
     for paper in load_texts(ROWS).papers:
         for refutation in paper.refutations:
-            traces = [read_trace(committed(id)) for id in refutation.claims]
+            traces = [read_trace(find_stored_trace(id)) for id in refutation.claims]
             assert len({trace.schedule for trace in traces}) == 1 and len(traces[0].steps) <= 8
             bounds = traces[0].bounds
             assert not any(bounds.faults) and bounds.self_addressed == "forbidden"
@@ -62,8 +62,10 @@ def test_each_refuting_run_has_at_most_eight_steps_and_respects_its_paper():
 
 
 def test_stored_pictures_are_what_trace_draw_gives():
-    pictures = sorted(committed("KS-2a").parent.glob("*.svg"))
-    stale = [each.name for each in pictures if each.read_text("utf-8") != draw(read_trace(each.with_suffix(".json")))]
+    pictures = sorted(find_stored_trace("KS-2a").parent.glob("*.svg"))
+    stale = [
+        each.name for each in pictures if each.read_text("utf-8") != draw_diagram(read_trace(each.with_suffix(".json")))
+    ]
     assert len(pictures) > 100 and stale == []
 
 
@@ -72,7 +74,7 @@ def test_stored_pictures_are_what_trace_draw_gives():
 )
 def test_prose_that_contradicts_a_verdict_is_refused(id, verdict):
     with pytest.raises(SpecificationError, match=id):
-        pages([replace(row, verdict=verdict) if row.id == id else row for row in ROWS], build_task)
+        render_pages([replace(row, verdict=verdict) if row.id == id else row for row in ROWS], build_task)
 
 
 def test_all_links_work_from_any_folder(tmp_path):
@@ -107,7 +109,7 @@ def test_commands_of_the_first_page_succeed(command, tmp_path, monkeypatch):
     assert run([str(tmp_path / word) if word == "run.html" else word for word in shlex.split(command)]) == 0
 
 
-def test_the_table_of_silences_has_the_figures_of_the_registry():
+def test_the_starvation_table_matches_the_registry():
     lines = re.findall(r"\| (\d) \| ([\d, ]+) \| \[(\S+-SENDING)\]", PAGES["tong-liittschwager-kuper.md"])
     assert len(lines) == 6
     for processes, rounds, id in lines:

@@ -9,18 +9,18 @@ from __future__ import annotations
 import pytest
 
 from precede.checker.verdicts import load_registry
-from precede.checker.verdicts.tools import Tools
+from precede.checker.verdicts.tools import TaskContext
 from registry_sessions import session_of
 
 FAMILIES = ("C-KS", "C-J", "C-GK", "C-SA", "C-B", "KS", "J", "GK", "SA", "X")
 
 
-def unexpected(family: str) -> list[tuple[str, str, str, str]]:
+def find_differences(family: str) -> list[tuple[str, str, str, str]]:
     """(row, run and what was asked, expected, found) wherever the last two differ; "" is the family of the rest."""
     rows = [row for row in load_registry() if row.id.startswith(f"{family}-")]
     if not family:
         rows = [row for row in load_registry() if not row.id.startswith(tuple(f"{f}-" for f in FAMILIES))]
-    decided = list(session_of(rows, Tools(seeds=1), quick=True).decide())
+    decided = list(session_of(rows, TaskContext(seeds=1), quick=True).decide())
     assert decided
     return [(found.row.id, *difference) for found in decided for difference in found.differences()]
 
@@ -28,53 +28,53 @@ def unexpected(family: str) -> list[tuple[str, str, str, str]]:
 class TestClaims:
     @pytest.mark.sweep
     def test_of_kshemkalyani_and_singhal(self):
-        assert unexpected("C-KS") == []
+        assert find_differences("C-KS") == []
 
     def test_of_jang_and_others(self):
-        assert unexpected("C-J") == []
+        assert find_differences("C-J") == []
 
     @pytest.mark.sweep
     def test_of_gambhire_and_kshemkalyani(self):
-        assert unexpected("C-GK") == []
+        assert find_differences("C-GK") == []
 
     def test_of_sanchez_and_alvarez(self):
-        assert unexpected("C-SA") == []
+        assert find_differences("C-SA") == []
 
     def test_of_the_baselines(self):
-        assert unexpected("C-B") == []
+        assert find_differences("C-B") == []
 
 
 class TestReadingsOfKshemkalyaniAndSinghal:
     @pytest.mark.sweep
     def test_quick(self):
-        assert unexpected("KS") == []
+        assert find_differences("KS") == []
 
 
 class TestReadingsOfJang:
     @pytest.mark.sweep
     def test_quick(self):
-        assert unexpected("J") == []
+        assert find_differences("J") == []
 
 
 class TestReadingsOfGambhireAndKshemkalyani:
     @pytest.mark.sweep
     def test_quick(self):
-        assert unexpected("GK") == []
+        assert find_differences("GK") == []
 
 
 class TestReadingsOfSanchezAndAlvarez:
     @pytest.mark.sweep
     def test_quick(self):
-        assert unexpected("SA") == []
+        assert find_differences("SA") == []
 
 
 class TestReadingsOfSeveral:
     @pytest.mark.sweep
     def test_quick(self):
-        assert unexpected("X") == []
+        assert find_differences("X") == []
 
 
 class TestReadingsOfTheBaselines:
     @pytest.mark.sweep
     def test_quick(self):
-        assert unexpected("") == []
+        assert find_differences("") == []

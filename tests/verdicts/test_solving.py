@@ -3,29 +3,29 @@
 import pytest
 
 from precede.checker.analyses import tlc_runs
-from precede.checker.analyses.tlc_runs import Outcome
+from precede.checker.analyses.tlc_runs import EntryResult
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
 from precede.checker.loading import load_model
 from precede.checker.tlc import TlcResult
-from precede.checker.verdicts.solving import BoundedRuns, SmallestSets, Tlc
-from precede.checker.verdicts.tools import Tools
+from precede.checker.verdicts.solving import BmcTask, MinimalityTask, TlcTask
+from precede.checker.verdicts.tools import TaskContext
 
 
 def test_a_run_of_tlc_that_differs_decides_nothing(monkeypatch):
-    run = Tlc("RST").listed()
+    run = TlcTask("RST").manifest_entry()
     found = TlcResult(
         model="rst", readings={}, bounds=run.bounds, invariants=(), workers=1, version="2.15", verdict="holds",
         stopped=None, violated=None, distinct_states=483, transitions=801, depth=6, queue=0, seconds=1.0,
     )  # fmt: skip
     for differences, verdict in (((), "holds"), (("states: the manifest 484, TLC 483",), "incomplete")):
-        outcome = Outcome(run, found, differences)
-        monkeypatch.setattr(tlc_runs, "carry_out", lambda *_, outcome=outcome, **__: outcome)
-        ran = Tlc("RST").run(("CausalOrder",), Tools())
+        outcome = EntryResult(run, found, differences)
+        monkeypatch.setattr(tlc_runs, "run_entry", lambda *_, outcome=outcome, **__: outcome)
+        ran = TlcTask("RST").run(("CausalOrder",), TaskContext())
         assert (ran.outcomes["CausalOrder"].verdict, ran.stopped) == (verdict, differences[0] if differences else None)
 
 
-@pytest.mark.parametrize(("kind", "options"), [(BoundedRuns, (4, None, None)), (SmallestSets, (1, None, 0))])
+@pytest.mark.parametrize(("kind", "options"), [(BmcTask, (4, None, None)), (MinimalityTask, (1, None, 0))])
 def test_runs_are_shared_only_between_models_with_the_same_settings(kind, options):
     def key(setting):
         bounds = Bounds(3, 2, dests="unicast")

@@ -9,17 +9,17 @@ from pathlib import Path
 import pytest
 
 from precede.checker.verdicts import load_registry
-from precede.checker.verdicts.deriving import Answer, verdict_of
-from precede.checker.verdicts.findings import rests_on
+from precede.checker.verdicts.deriving import Observation, derive_verdict
+from precede.checker.verdicts.findings import describe_assumptions
 from precede.checker.verdicts.loading import parse_rows
-from precede.checker.verdicts.sources import is_second_hand, read_for
+from precede.checker.verdicts.sources import describe_sources, is_second_hand
 
 ROOT = Path(__file__).parents[2]
 CLAIMS = {row.id: row for row in load_registry() if row.is_claim}
 REFUTED = {id: row for id, row in CLAIMS.items() if row.verdict == "refuted"}
 
 
-def claim(id: str, about: str, more: str = ""):
+def make_claim(id: str, about: str, more: str = ""):
     (row,) = parse_rows(f'[[row]]\nid = "{id}"\nabout = "{about}"\nstatement = "."\nverdict = "open"\n{more}', "x.toml")
     return row
 
@@ -27,30 +27,34 @@ def claim(id: str, about: str, more: str = ""):
 @pytest.mark.parametrize(
     ("row", "verdict"),
     [
-        (claim("C-KS-X", "ks"), "refuted"),
-        (claim("C-J-X", "jang", 'compares = ["rst"]'), "refuted"),
-        (claim("C-J-X", "jang", 'compares = ["prs"]'), "open"),
-        (claim("C-KS-X", "mattern-fuenfrocken"), "open"),
-        (claim("C-B-X", "rst"), "open"),
-        (claim("C-B-X", "prs"), "open"),
+        (make_claim("C-KS-X", "ks"), "refuted"),
+        (make_claim("C-J-X", "jang", 'compares = ["rst"]'), "refuted"),
+        (make_claim("C-J-X", "jang", 'compares = ["prs"]'), "open"),
+        (make_claim("C-KS-X", "mattern-fuenfrocken"), "open"),
+        (make_claim("C-B-X", "rst"), "open"),
+        (make_claim("C-B-X", "prs"), "open"),
     ],
 )
-def test_a_paper_that_was_not_read_or_an_algorithm_that_is_reconstructed_is_never_refuted(row, verdict):
+def test_a_claim_known_only_second_hand_is_never_refuted(row, verdict):
     for engine, found in (("check", "violated"), ("prove", "refuted"), ("study", "violated")):
-        assert verdict_of(row, [Answer("CausalOrder", engine, found)]) == verdict
+        assert derive_verdict(row, [Observation("CausalOrder", engine, found)]) == verdict
 
 
-def test_what_stands_in_the_registry_obeys_the_rule():
+def test_no_refuted_claim_in_the_registry_is_second_hand():
     assert [id for id, row in REFUTED.items() if is_second_hand(row)] == []
 
 
 def test_every_claim_says_what_was_read():
-    assert [id for id, row in CLAIMS.items() if not read_for(row)] == []
+    assert [id for id, row in CLAIMS.items() if not describe_sources(row)] == []
 
 
 def test_a_verdict_that_depends_on_the_reading_says_which_one_it_is():
     depending = {id: row for id, row in CLAIMS.items() if row.sense == "depends on the reading"}
-    told = [id for id, row in depending.items() if row.reading and f"our reading: {row.reading}" in rests_on(row)]
+    told = [
+        id
+        for id, row in depending.items()
+        if row.reading and f"our reading: {row.reading}" in describe_assumptions(row)
+    ]
     assert told == list(depending) != []
 
 
@@ -59,7 +63,7 @@ def test_a_claim_is_refuted_only_where_it_is_wrong_as_stated():
 
 
 @pytest.mark.parametrize("id", REFUTED)
-def test_every_refuted_claim_is_derived_a_second_time_without_code_of_precede(id):
+def test_every_refutation_is_reproduced_without_code_of_precede(id):
     text = (ROOT / REFUTED[id].derivation).read_text()
     imported = set(re.findall(r"^(?:from|import) (\w+)", text, re.MULTILINE))
     assert imported <= {"__future__", "dataclasses", "typing", "pytest"}

@@ -7,77 +7,82 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.calls import ModelCalls
-from precede.checker.exploration import examine
+from precede.checker.exploration import model_check
 from precede.checker.properties import select_properties
-from precede.checker.question import Question
+from precede.checker.question import Problem
 from precede.checker.scenario import parse_scenario, scripted_bounds
-from precede.checker.seeking.scenario_text import scenario_of
-from precede.checker.symbolic.refutations import is_violated
+from precede.checker.seeking.scenario_text import format_scenario
+from precede.checker.symbolic.refutations import replays_violation
 from precede.checker.trace import read_trace
-from precede.checker.trace.replay import reload, replay
+from precede.checker.trace.replay import load_trace_model, replay
 from precede.checker.verdicts import load_registry
-from precede.checker.verdicts.deriving import FALSE
-from precede.checker.verdicts.findings import showing
-from precede.checker.verdicts.showing import FOLDER, committed, witness_of
+from precede.checker.verdicts.deriving import NEGATIVE_OUTCOMES
+from precede.checker.verdicts.findings import main_evidence
+from precede.checker.verdicts.showing import FOLDER, counterexample_trace, find_stored_trace
 from registry_sessions import session_of
 
 REFUTED = {row.id: row for row in load_registry() if row.verdict == "refuted"}
 IDS = sorted(file.stem for file in FOLDER.glob("*.json"))
-TRACES = {id: read_trace(committed(id)) for id in IDS}
-VIOLATED = [id for id, trace in TRACES.items() if trace.violation is not None and ":" not in trace.model]
+TRACES = {id: read_trace(find_stored_trace(id)) for id in IDS}
+REPLAYABLE = [id for id, trace in TRACES.items() if trace.violation is not None and ":" not in trace.model]
 """The ids of traces with a violation and a built-in model. Traces of comparisons and sizes violate nothing, and precede
 does not run code that only a trace names."""
-QUICK = [id for id in VIOLATED[:6] if id != "BJ-1b"]
+QUICK = [id for id in REPLAYABLE[:6] if id != "BJ-1b"]
 """The ids whose scenarios the default test run explores."""
 
 
-def test_every_run_is_taken_again_and_is_still_wrong():
-    assert [id for id in VIOLATED if not replay(TRACES[id]).same] == []
-    assert [id for id in VIOLATED if not is_violated(TRACES[id])] == []
+def test_every_counterexample_replays_with_its_violation():
+    assert [id for id in REPLAYABLE if not replay(TRACES[id]).same] == []
+    assert [id for id in REPLAYABLE if not replays_violation(TRACES[id])] == []
 
 
 def test_every_run_has_the_steps_that_the_registry_expects():
     expected = {
-        id: {e.steps for evidence in REFUTED[id].deciding for e in evidence.expect.values() if e.verdict in FALSE}
+        id: {
+            e.steps
+            for evidence in REFUTED[id].deciding
+            for e in evidence.expect.values()
+            if e.verdict in NEGATIVE_OUTCOMES
+        }
         for id in IDS
     }
     assert [id for id in IDS if len(TRACES[id].steps) not in expected[id]] == []
 
 
-def found_by_its_scenario(id):
+def scenario_verdict(id):
     trace = TRACES[id]
-    script = parse_scenario(scenario_of(trace), id)
+    script = parse_scenario(format_scenario(trace), id)
     bounds = scripted_bounds(script, trace.bounds)
-    calls = ModelCalls(reload(trace), bounds)
+    calls = ModelCalls(load_trace_model(trace), bounds)
     properties = select_properties([trace.violation.property], calls.model, trace.model)
-    return examine(Question(calls, bounds, properties, scenario=script)).verdict
+    return model_check(Problem(calls, bounds, properties, scenario=script)).verdict
 
 
 @pytest.mark.sweep("BJ-1c")
 @pytest.mark.parametrize("id", QUICK)
 def test_exploring_the_scenario_finds_the_violation_again(id):
-    assert found_by_its_scenario(id) == "violated"
+    assert scenario_verdict(id) == "violated"
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("id", [id for id in VIOLATED if id not in QUICK])
+@pytest.mark.parametrize("id", [id for id in REPLAYABLE if id not in QUICK])
 def test_exploring_every_other_scenario_finds_its_violation_again(id):
-    assert found_by_its_scenario(id) == "violated"
+    assert scenario_verdict(id) == "violated"
 
 
-def test_every_row_that_a_run_refutes_has_it():
+def test_every_row_refuted_by_a_run_has_a_stored_counterexample():
     """`precede claims --witnesses checker/verdicts/witnesses`, and readings."""
-    runs = {id: run for id, row in REFUTED.items() if (run := showing(row)) is not None}
+    runs = {id: run for id, row in REFUTED.items() if (run := main_evidence(row)) is not None}
     by_a_run = [id for id, run in runs.items() if any(e.verdict == "violated" for e in run.expect.values())]
-    without = [id for id in by_a_run if not committed(id)]
+    without = [id for id in by_a_run if not find_stored_trace(id)]
     assert [id for id in without if runs[id].engine not in ("tlc", "study", "minimal")] == []
 
 
-def test_the_command_writes_the_run_that_is_kept():
+def test_the_command_writes_the_stored_counterexample():
     (found,) = session_of([REFUTED["KS-2a"]], quick=True).decide()
-    written, kept = witness_of(found), read_trace(committed("KS-2a"))
+    written, kept = counterexample_trace(found), read_trace(find_stored_trace("KS-2a"))
     assert (written.steps, written.violation, written.bounds) == (kept.steps, kept.violation, kept.bounds)
 
 
-def test_bounds_of_scripts_are_their_own():
-    assert scripted_bounds(parse_scenario(scenario_of(TRACES["KS-2a"]), "KS-2a"), Bounds()).sends == 3
+def test_a_scenario_determines_its_own_bounds():
+    assert scripted_bounds(parse_scenario(format_scenario(TRACES["KS-2a"]), "KS-2a"), Bounds()).sends == 3

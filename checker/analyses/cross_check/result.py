@@ -12,9 +12,9 @@ from rich.text import Text
 
 from ...errors import DISAGREE, HOLDS, PrecedeError, UsageError
 from ...formats import TLC
-from ...result import JobResult, Result, Witness
-from ...tlc import Row, StateSets, TlcResult, schedule_of
-from ...trace import Trace, record
+from ...result import Counterexample, JobResult, Result
+from ...tlc import ComparisonRow, StateSetComparison, TlcResult, trace_to_schedule
+from ...trace import Trace, record_trace
 from ...trace.replay import replay
 from .specification import Specification
 
@@ -29,8 +29,8 @@ class CrossCheck(JobResult):
     """TLC's result; None if the specification was only written."""
     precede: Result | None = None
     """precede's result; also None after random walks, and if TLC was interrupted."""
-    comparison: Sequence[Row] = ()
-    state_sets: StateSets | None = None
+    comparison: Sequence[ComparisonRow] = ()
+    state_sets: StateSetComparison | None = None
     states_left_out: str | None = None
     """Why the sets of states were not compared, although that was requested."""
     reports_replay: bool = False
@@ -43,9 +43,9 @@ class CrossCheck(JobResult):
             return None, None
         tlc, calls, bounds = self.tlc, self.specification.problem.calls, self.specification.problem.bounds
         with self.specification.active():
-            schedule = schedule_of(calls, bounds, tlc.trace, tlc.loop)
-        witness = Witness(schedule, explain_violation(tlc), loop=tlc.loop)
-        trace = record(calls, bounds, schedule, property=tlc.violated_property, witness=witness, source="TLC")
+            schedule = trace_to_schedule(calls, bounds, tlc.trace, tlc.loop)
+        witness = Counterexample(schedule, explain_violation(tlc), loop=tlc.loop)
+        trace = record_trace(calls, bounds, schedule, property=tlc.violated_property, witness=witness, source="TLC")
         return trace, replay(trace, calls.loaded).violation
 
     @property

@@ -8,18 +8,27 @@ from pathlib import Path
 
 from rich.text import Text
 
-from ...engine import Limits, whole_states
+from ...engine import Limits, iter_full_states
 from ...errors import EnvironmentProblem
-from ...exploration import examine
-from ...question import BY_STATES, Question
+from ...exploration import model_check
+from ...question import STATE_SEARCH, Problem
 from ...result import Result
 from ...stop_reason import INTERRUPTED, is_interrupt
-from ...tlc import Simulation, StateSets, TlcResult, compare, compare_orbits, compare_states, judging_alike, run_tlc
+from ...tlc import (
+    Simulation,
+    StateSetComparison,
+    TlcResult,
+    align_vacuity,
+    compare_orbits,
+    compare_results,
+    compare_states,
+    run_tlc,
+)
 from ...tlc.child import OnProgress
 from ...tlc.configuration import PROPERTY_OF
-from ...tlc.strays import run_of_precede, run_of_tlc
-from ...tlc.text import comparison_lines, simulation_lines
-from ...trace.text import show_run
+from ...tlc.strays import describe_precede_path, describe_tlc_path
+from ...tlc.text import format_comparison, format_simulation
+from ...trace.text import format_run
 from .result import CrossCheck, explain_violation
 from .specification import Specification
 
@@ -28,7 +37,7 @@ from .specification import Specification
 class TlcRun:
     """A problem, its specification and TLC's settings, as in `run_tlc`. Use it while the specification is `active`."""
 
-    problem: Question
+    problem: Problem
     specification: Specification
     workers: int
     temporal: tuple[str, ...]
@@ -66,27 +75,29 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
             return CrossCheck(run.specification, [line], tlc)
         properties = tuple(dict.fromkeys([*problem.properties, *(PROPERTY_OF[name] for name in run.temporal)]))
         limits = Limits(seconds=run.time_limit)
-        ours = examine(replace(problem, properties=properties, search=BY_STATES, limits=limits), run.on_progress)
+        ours = model_check(replace(problem, properties=properties, search=STATE_SEARCH, limits=limits), run.on_progress)
         ours = replace(ours, notes=(*ours.notes, *problem.notes))
         sets, left_out = _compare_state_sets(run, ours, tlc, dump) if compares_states else (None, None)
-    tlc = judging_alike(ours, tlc)
-    lines: list[Text | str] = [*comparison_lines(ours, tlc, sets)]
+    tlc = align_vacuity(ours, tlc)
+    lines: list[Text | str] = [*format_comparison(ours, tlc, sets)]
     lines += [f"\nthe sets of states were not compared: {left_out}"] if left_out else []
-    return CrossCheck(run.specification, lines, tlc, ours, compare(ours, tlc), sets, left_out, reports_replay)
+    return CrossCheck(run.specification, lines, tlc, ours, compare_results(ours, tlc), sets, left_out, reports_replay)
 
 
 def simulate_with_tlc(run: TlcRun) -> CrossCheck:
     """Let TLC take random walks, and replay its counterexample, if there is one, in the Python model."""
     result = CrossCheck(run.specification, [], tlc := run.execute(), reports_replay=True)
     trace, outcome = result.replay
-    result.text += simulation_lines(tlc, outcome)
+    result.text += format_simulation(tlc, outcome)
     if trace is not None:
         heading = f"\nthe counterexample, to {tlc.violated_property}: {explain_violation(tlc)}\n"
-        result.text += [heading, show_run(trace, differences=True)]
+        result.text += [heading, format_run(trace, differences=True)]
     return result
 
 
-def _compare_state_sets(run: TlcRun, ours: Result, tlc: TlcResult, dump: Path) -> tuple[StateSets | None, str | None]:
+def _compare_state_sets(
+    run: TlcRun, ours: Result, tlc: TlcResult, dump: Path
+) -> tuple[StateSetComparison | None, str | None]:
     """Return how all states of the bound compare, whatever the verdicts; or else why they were not compared.
 
     If the sets differ, add a shortest run to a state that only one side has. `dump` has the states that TLC wrote.
@@ -101,18 +112,18 @@ def _compare_state_sets(run: TlcRun, ours: Result, tlc: TlcResult, dump: Path) -
         if not tlc.complete:
             return None, f"TLC did not explore all: {tlc.stopped}"
         compare_sets = compare_orbits if tlc.symmetry else compare_states
-        sets = compare_sets(tlc.model, whole_states(calls, bounds), dump, bounds.channel)
+        sets = compare_sets(tlc.model, iter_full_states(calls, bounds), dump, bounds.channel)
         written = sets.kept if tlc.symmetry else sets.common + sets.only_tlc
         if written != tlc.distinct_states:
             raise EnvironmentProblem(f"TLC found {tlc.distinct_states:,} states and wrote {written:,} of them")
         if not sets.equal and sets.strays_ours:
-            sets = replace(sets, run_ours=run_of_precede(calls, bounds, sets.strays_ours))
+            sets = replace(sets, run_ours=describe_precede_path(calls, bounds, sets.strays_ours))
         if (
             not sets.equal
             and sets.strays_tlc
             and run.explore_all(graph=(graph := dump.with_name("graph.dot"))).complete
         ):
-            sets = replace(sets, run_tlc=run_of_tlc(calls, bounds, sets.strays_tlc, graph))
+            sets = replace(sets, run_tlc=describe_tlc_path(calls, bounds, sets.strays_tlc, graph))
         return sets, None
     except KeyboardInterrupt:
         return None, INTERRUPTED

@@ -12,10 +12,10 @@ from typing import NamedTuple
 from ...bounds import Bounds
 from ...errors import EnvironmentProblem, UsageError
 from ...files import write_text
-from ...question import Question
-from ...tlc.configuration import configuration, invariants_of
-from ...tlc.declared import MODULES, modules_of, source_of
-from ...tlc.supplied import specified_by
+from ...question import Problem
+from ...tlc.configuration import format_configuration, select_invariants
+from ...tlc.declared import SPEC_MODULES, list_extended_modules, read_module
+from ...tlc.supplied import use_specification
 
 _lock = threading.RLock()
 
@@ -23,26 +23,26 @@ _lock = threading.RLock()
 class Specification(NamedTuple):
     """The modules for a problem, as source text by name; None stands for those of tla/."""
 
-    problem: Question
+    problem: Problem
     modules: Mapping[str, str] | None
 
     @contextmanager
     def active(self) -> Iterator[None]:
         """Make these modules the model's specification. The table is global, so other threads wait meanwhile."""
-        with _lock, specified_by(self.problem.calls.loaded, self.modules) if self.modules else nullcontext():
+        with _lock, use_specification(self.problem.calls.loaded, self.modules) if self.modules else nullcontext():
             yield
 
 
 def is_bundled(model: object) -> bool:
     """Return whether `model` is the name of a built-in model that has a specification in tla/."""
     with _lock:
-        return isinstance(model, str) and model in MODULES
+        return isinstance(model, str) and model in SPEC_MODULES
 
 
-def generate_modules(problem: Question) -> dict[str, str]:
+def generate_modules(problem: Problem) -> dict[str, str]:
     """Translate a model to TLA+. Raises SpecificationError for unsupported Python, or UsageError."""
-    from ...symbolic.lifting.tla import module_text
-    from ...symbolic.lifting.values import Outside
+    from ...symbolic.lifting.tla import generate_module
+    from ...symbolic.lifting.values import Unsupported
     from ...symbolic.solver_lock import exclusive_solver
 
     loaded = problem.calls.loaded
@@ -53,8 +53,8 @@ def generate_modules(problem: Question) -> dict[str, str]:
         with exclusive_solver():
             if not loaded.model.direct:
                 _compare_with_python(problem)
-            return {name: module_text(loaded, name, problem.bounds)}
-    except Outside as error:
+            return {name: generate_module(loaded, name, problem.bounds)}
+    except Unsupported as error:
         if loaded.built_in:
             raise UsageError(
                 f"{loaded.name} has no TLA+ specification that precede can generate: {error.what}; use `precede check "
@@ -64,22 +64,22 @@ def generate_modules(problem: Question) -> dict[str, str]:
         raise
 
 
-def _compare_with_python(problem: Question) -> None:
+def _compare_with_python(problem: Problem) -> None:
     """Raise Outside where random runs show that the formulas of a model that is not direct leave something out."""
-    from ...symbolic.induction.network_samples import COMPARED, sample_protocol
-    from ...symbolic.lifting.protocol import lift_protocol
+    from ...symbolic.induction.network_samples import COMPARED_RUNS, sample_protocol
+    from ...symbolic.lifting.protocol import translate_protocol
 
     loaded, load = problem.calls.loaded, problem.bounds.dests.replace("groups", "multicast")
     bounds = Bounds(3, 3, dests=load, channel=problem.bounds.channel)
-    sample_protocol(loaded, lift_protocol(loaded.model, load), bounds, lambda text: None, COMPARED)
+    sample_protocol(loaded, translate_protocol(loaded.model, load), bounds, lambda text: None, COMPARED_RUNS)
 
 
-def write_specification(problem: Question, folder: Path) -> list[str]:
+def write_specification(problem: Problem, folder: Path) -> list[str]:
     """Write the active modules and a configuration, and return a report. Never overwrites a module that differs."""
     model = problem.calls.loaded.name
-    name = MODULES[model]
+    name = SPEC_MODULES[model]
     refined = ("CausalMulticast", *["SemanticMulticast"] * problem.calls.model.semantic)
-    files = {folder / f"{module}.tla": source_of(module) for module in (*modules_of(name), *refined)}
+    files = {folder / f"{module}.tla": read_module(module) for module in (*list_extended_modules(name), *refined)}
     try:
         for file, text in files.items():
             if file.exists() and (not file.is_file() or file.read_text("utf-8", "replace") != text):
@@ -87,7 +87,9 @@ def write_specification(problem: Question, folder: Path) -> list[str]:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise EnvironmentProblem(f"--write-spec {folder}: {error.strerror}") from None
-    files[folder / f"{name}.cfg"] = configuration(model, {}, problem.bounds, invariants_of(model, problem.properties))
+    files[folder / f"{name}.cfg"] = format_configuration(
+        model, {}, problem.bounds, select_invariants(model, problem.properties)
+    )
     for file, text in files.items():
         write_text(file, text)
     return [

@@ -10,19 +10,19 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from ...errors import HOLDS, INCOMPLETE, VIOLATED
-from .conformance import Algorithm, conformance
-from .describing import Describer
-from .exporting import shiviz_log
-from .judging import judge
-from .pictures import pictures
-from .readers.words import Words
+from .conformance import ModelChoice, check_conformance
+from .describing import DocumentBuilder
+from .exporting import format_shiviz_log
+from .judging import analyse_execution
+from .pictures import draw_diagrams
+from .readers.words import Vocabulary
 
-LONG = 100_000
+LONG_LOG_EVENTS = 100_000
 """Above this number of events, the compiled algorithms compute the costs instead of the Python models."""
 
 
 @dataclass
-class Audited:
+class AuditOutcome:
     """The result of a whole audit: the JSON documents of the executions (limited by `MAX_DOCUMENTS`), totals over all
     executions, the exit code, and the engine that ran."""
 
@@ -31,7 +31,7 @@ class Audited:
     executions: int
     events: int
     problems: int
-    kept: int
+    resumed: int
     engine: str
     notes: list[str]
     doubts: list[str] = field(default_factory=list)
@@ -51,38 +51,42 @@ class Audited:
         return INCOMPLETE if self.doubts else HOLDS
 
 
-class Wanted(NamedTuple):
+class AuditOptions(NamedTuple):
     """Options for auditing each execution. `files`: the log names. `diagrams`: the most diagrams to draw. `is_stored`:
     the results go to --out. `is_long`: the logs are long enough to justify the compiled cost algorithms."""
 
     files: Sequence[str]
     diagrams: int
-    kept: bool
-    long: bool = False
-    words: Words = Words()
+    is_stored: bool
+    is_long: bool = False
+    words: Vocabulary = Vocabulary()
     order: str | None = None
-    doubted: frozenset[int] = frozenset()
+    partly_read: frozenset[int] = frozenset()
     """The indices of the logs that were only partly understood."""
-    algorithm: Algorithm | None = None
+    algorithm: ModelChoice | None = None
 
 
-def audit(name: str, table: pa.Table, wanted: Wanted) -> dict[str, Any]:
+def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     """Audit the `EVENTS` rows of one execution, sorted by file and line, and return its row of `PARTS`."""
-    judged = judge(name, table, wanted.words, wanted.order)
-    describer = Describer(judged, wanted.files)
-    drawn = pictures(describer, wanted.diagrams) if wanted.diagrams and (wanted.kept or len(judged.early)) else []
-    document = describer.document(wanted.long)
-    document["model"] = wanted.algorithm and conformance(judged, wanted.algorithm, wanted.files)
-    is_doubted = not wanted.doubted.isdisjoint(table["file"].unique().to_pylist())
+    analysis = analyse_execution(name, table, options.words, options.order)
+    describer = DocumentBuilder(analysis, options.files)
+    drawn = (
+        draw_diagrams(describer, options.diagrams)
+        if options.diagrams and (options.is_stored or len(analysis.early))
+        else []
+    )
+    document = describer.document(options.is_long)
+    document["model"] = options.algorithm and check_conformance(analysis, options.algorithm, options.files)
+    is_doubted = not options.partly_read.isdisjoint(table["file"].unique().to_pylist())
     is_empty = document["copies"] == document["undelivered"] or document["processes"] < 2
-    if not len(judged.early) and (is_doubted or judged.counts or is_empty):
+    if not len(analysis.early) and (is_doubted or analysis.problem_counts or is_empty):
         document["verdict"] = "incomplete"
     return {
         "execution": name,
         "document": json.dumps(document),
-        "problems": describer.problems(),
-        "violations": describer.violations() if wanted.kept else [],
+        "problems": describer.problem_rows(),
+        "violations": describer.violation_rows() if options.is_stored else [],
         "diagrams": [picture.svg for picture in drawn],
         "traces": [picture.trace for picture in drawn],
-        "shiviz": shiviz_log(judged) if wanted.kept else None,
+        "shiviz": format_shiviz_log(analysis) if options.is_stored else None,
     }

@@ -8,14 +8,14 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 import pyarrow as pa
 
-from .identities import with_column
-from .readers.fields import names_in
-from .readers.line_formats import sentence_record
-from .readers.words import Words
+from .identities import replace_column
+from .readers.fields import parse_process_list
+from .readers.line_formats import parse_sentence_line
+from .readers.words import Vocabulary
 from .tables import OTHER, SEND
 
 
-def owners(clocks: Mapping[str, Sequence[list[int]]], width: int) -> list[str]:
+def infer_entry_owners(clocks: Mapping[str, Sequence[list[int]]], width: int) -> list[str]:
     """Return the host that owns each entry of array clocks such as [1, 0, 2], given each host's clocks in order.
 
     A host's own entry grows at each of its events, and no other host has a larger value there. Names break ties.
@@ -35,18 +35,18 @@ def owners(clocks: Mapping[str, Sequence[list[int]]], width: int) -> list[str]:
     return names
 
 
-def said(table: pa.Table) -> list[str]:
+def event_texts(table: pa.Table) -> list[str]:
     """Return the verb of each `EVENTS` row, or its text if it has no verb."""
     return [word or text or "" for word, text in zip(table["word"].to_pylist(), table["text"].to_pylist(), strict=True)]
 
 
-def with_ids_of_texts(table: pa.Table, words: Words, receiving: Sequence[int]) -> pa.Table | None:
+def add_ids_from_texts(table: pa.Table, words: Vocabulary, receiving: Sequence[int]) -> pa.Table | None:
     """Return the `EVENTS` table with message ids taken from texts such as "send m1 to b" and "deliver m1".
 
     Return None unless every id is sent exactly once, every receipt has a send, and all rows in `receiving` (those whose
     clocks learn something new) are receipts.
     """
-    records = [sentence_record(text.partition(": ")[0], words) or {} for text in said(table)]
+    records = [parse_sentence_line(text.partition(": ")[0], words) or {} for text in event_texts(table)]
     kinds = [words.kind(record.get("kind", "")) or OTHER for record in records]
     ids = [record["message"] if kind else None for record, kind in zip(records, kinds, strict=True)]
     sent = [id for id, kind in zip(ids, kinds, strict=True) if kind == SEND]
@@ -58,8 +58,8 @@ def with_ids_of_texts(table: pa.Table, words: Words, receiving: Sequence[int]) -
     ):
         return None
     hosts = set(table["process"].to_pylist())
-    named = (names_in(record.get("destinations")) for record in records)
+    named = (parse_process_list(record.get("destinations")) for record in records)
     dests = [names if hosts.issuperset(names or ()) else None for names in named]
     for name, values in (("kind", kinds), ("message", ids), ("destinations", dests)):
-        table = with_column(table, name, pa.array(values, table[name].type))
+        table = replace_column(table, name, pa.array(values, table[name].type))
     return table

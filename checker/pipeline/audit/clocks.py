@@ -19,14 +19,14 @@ from typing import NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from .clock_hints import owners, said
+from .clock_hints import event_texts, infer_entry_owners
 from .execution import Execution
 from .readers.clock_texts import parse_clock
-from .readers.words import Words
-from .tables import DELIVER, OTHER, SEND, short
+from .readers.words import Vocabulary
+from .tables import DELIVER, OTHER, SEND, shorten
 
 
-class Problem(NamedTuple):
+class LogProblem(NamedTuple):
     """A defect in one line of a log. `code` is a key of `execution_analysis.PROBLEM_CODES`."""
 
     file: int
@@ -35,7 +35,7 @@ class Problem(NamedTuple):
     text: str
 
 
-class Event(NamedTuple):
+class ClockEvent(NamedTuple):
     """An event with a vector clock. `own` is its host's own clock entry, and `row` its row in the table."""
 
     host: str
@@ -47,37 +47,37 @@ class Event(NamedTuple):
 
 
 @dataclass
-class Inferred:
+class Inference:
     """The results of the inference so far: the sources of each receipt, problems, and counts of ambiguities."""
 
-    sources: dict[int, list[Event]] = field(default_factory=dict)
+    sources: dict[int, list[ClockEvent]] = field(default_factory=dict)
     """For the row of each receiving event, the events that it received from."""
-    quiet: list[Event] = field(default_factory=list)
+    without_news: list[ClockEvent] = field(default_factory=list)
     """The events whose clocks learn nothing new, at hosts that have already heard from others."""
-    problems: list[Problem] = field(default_factory=list)
+    problems: list[LogProblem] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
 
 
-def infer(table: pa.Table, words: Words) -> tuple[Execution | None, list[Problem], Counter[str]]:
+def infer_execution(table: pa.Table, words: Vocabulary) -> tuple[Execution | None, list[LogProblem], Counter[str]]:
     """Infer an execution from `EVENTS` rows with clocks; return it with the problems and counts of ambiguities.
 
     The execution is None if no event has a usable clock.
     """
-    found = Inferred()
-    hosts = _hosts(table, found)
-    by_own: dict[tuple[str, int], Event] = {}
+    inference = Inference()
+    hosts = _events_by_host(table, inference)
+    by_own: dict[tuple[str, int], ClockEvent] = {}
     for events in hosts.values():
         for event in events:
             by_own.setdefault((event.host, event.own), event)
     for events in hosts.values():
-        _infer_host(events, hosts, by_own, found)
-    _find_overtaken(table, words, found)
+        _infer_host_receipts(events, hosts, by_own, inference)
+    _report_possibly_overtaken(table, words, inference)
     if not hosts:
-        return None, found.problems, found.counts
-    return _execution(table, hosts, found), found.problems, found.counts
+        return None, inference.problems, inference.counts
+    return _build_execution(table, hosts, inference), inference.problems, inference.counts
 
 
-def _clocks(table: pa.Table) -> list[dict[str, int] | str]:
+def _parse_clocks(table: pa.Table) -> list[dict[str, int] | str]:
     """Return each row's clock as a map from host to count, or an error message if it has no usable clock."""
     absent = "an event without a clock among events with clocks"
     clocks = [absent if text is None else parse_clock(text) for text in table["clock"].to_pylist()]
@@ -87,107 +87,112 @@ def _clocks(table: pa.Table) -> list[dict[str, int] | str]:
     for host, clock in zip(table["process"].to_pylist(), clocks, strict=True):
         if isinstance(clock, list) and len(clock) == width > 0:
             arrays.setdefault(host, []).append(clock)
-    names = owners(arrays, width) if arrays else []
+    names = infer_entry_owners(arrays, width) if arrays else []
     unlike = "the clock has another form or length than the others"
     return [
         (dict(zip(names, c, strict=True)) if len(c) == width else unlike) if isinstance(c, list) else c for c in clocks
     ]
 
 
-def _spelling(name: str, others: Iterable[str], found: Inferred) -> str:
+def _spelling_hint(name: str, others: Iterable[str], inference: Inference) -> str:
     """Suggest a similar name from `others`, but only for the first 100 problems of a log."""
-    spelt = {short(other).lower(): short(other) for other in others} if len(found.problems) < 100 else {}
+    spelt = {shorten(other).lower(): shorten(other) for other in others} if len(inference.problems) < 100 else {}
     return "".join(
-        f"; is it a misspelling of {spelt[one]}?" for one in get_close_matches(short(name).lower(), spelt, 1, 0.7)
+        f"; is it a misspelling of {spelt[one]}?" for one in get_close_matches(shorten(name).lower(), spelt, 1, 0.7)
     )
 
 
-def _find_overtaken(table: pa.Table, words: Words, found: Inferred) -> None:
+def _report_possibly_overtaken(table: pa.Table, words: Vocabulary, inference: Inference) -> None:
     """Report receipts whose clocks learn nothing, if other receipts with the same verb do learn something."""
-    texts = said(table)
-    verbs = Counter(words.verb_in(texts[row]) for row in found.sources)
+    texts = event_texts(table)
+    verbs = Counter(words.find_verb(texts[row]) for row in inference.sources)
     receipts = {verb for verb in verbs if verb and words.kind(verb) != SEND}
-    for event in found.quiet if receipts else ():
-        if words.verb_in(texts[event.row]) in receipts:
-            text = f"`{short(texts[event.row])}` brings {short(event.host)} nothing new: was it overtaken?"
-            found.problems.append(Problem(event.file, event.line, "nothing-new", text))
+    for event in inference.without_news if receipts else ():
+        if words.find_verb(texts[event.row]) in receipts:
+            text = f"`{shorten(texts[event.row])}` brings {shorten(event.host)} nothing new: was it overtaken?"
+            inference.problems.append(LogProblem(event.file, event.line, "nothing-new", text))
 
 
-def _hosts(table: pa.Table, found: Inferred) -> dict[str, list[Event]]:
+def _events_by_host(table: pa.Table, inference: Inference) -> dict[str, list[ClockEvent]]:
     """Return the usable events of each host, sorted by the host's own clock entry."""
-    hosts: dict[str, list[Event]] = {}
+    hosts: dict[str, list[ClockEvent]] = {}
     columns = (table[name].to_pylist() for name in ("process", "file", "line"))
-    for row, (clock, host, file, line) in enumerate(zip(_clocks(table), *columns, strict=True)):
+    for row, (clock, host, file, line) in enumerate(zip(_parse_clocks(table), *columns, strict=True)):
         if isinstance(clock, str):
-            found.problems.append(Problem(file, line, "bad-clock", clock))
+            inference.problems.append(LogProblem(file, line, "bad-clock", clock))
         elif host not in clock:
-            text = f"the clock has no entry for its own process {short(host)}{_spelling(host, clock, found)}"
-            found.problems.append(Problem(file, line, "no-own-component", text))
+            text = f"the clock has no entry for its own process {shorten(host)}{_spelling_hint(host, clock, inference)}"
+            inference.problems.append(LogProblem(file, line, "no-own-component", text))
         else:
-            hosts.setdefault(host, []).append(Event(host, clock[host], clock, file, line, row))
+            hosts.setdefault(host, []).append(ClockEvent(host, clock[host], clock, file, line, row))
     for events in hosts.values():
         owns = [event.own for event in events]
         if any(b < a for a, b in pairwise(owns)):
-            found.counts["out of order in the log"] += 1
+            inference.counts["out of order in the log"] += 1
             events.sort(key=lambda event: event.own)
     return hosts
 
 
-def _infer_host(
-    events: list[Event], hosts: dict[str, list[Event]], by_own: dict[tuple[str, int], Event], found: Inferred
+def _infer_host_receipts(
+    events: list[ClockEvent],
+    hosts: dict[str, list[ClockEvent]],
+    by_own: dict[tuple[str, int], ClockEvent],
+    inference: Inference,
 ) -> None:
-    before: Event | None = None
+    before: ClockEvent | None = None
     for event in events:
         known = before.clock if before else {}
-        _judge_steps(event, before, found)
+        _check_clock_step(event, before, inference)
         news = {q: k for q, k in event.clock.items() if q != event.host and k > known.get(q, 0)}
         if news and before is None and event.own > 2:  # an appended run of GoVector begins at 2
-            found.counts["known before the log begins"] += len(news)
+            inference.counts["known before the log begins"] += len(news)
         elif news:
             if before and event.own > before.own + 1:
-                found.counts["perhaps received in events that the log lacks"] += 1
-            sources = _sources(event, news, hosts, by_own, found)
+                inference.counts["perhaps received in events that the log lacks"] += 1
+            sources = _find_sources(event, news, hosts, by_own, inference)
             if sources:
-                found.sources[event.row] = sources
+                inference.sources[event.row] = sources
                 if len(sources) > 1:
-                    found.counts["several messages received in one event"] += 1
+                    inference.counts["several messages received in one event"] += 1
         elif before is not None:
-            found.counts["events that took nothing over"] += 1
-            found.quiet += [event] * (sum(known.values()) > before.own)
+            inference.counts["events that took nothing over"] += 1
+            inference.without_news += [event] * (sum(known.values()) > before.own)
         before = event
 
 
-def _judge_steps(event: Event, before: Event | None, found: Inferred) -> None:
-    def wrong(code: str, text: str) -> None:
-        found.problems.append(Problem(event.file, event.line, code, text))
+def _check_clock_step(event: ClockEvent, before: ClockEvent | None, inference: Inference) -> None:
+    def report(code: str, text: str) -> None:
+        inference.problems.append(LogProblem(event.file, event.line, code, text))
 
     if before is None:
         if event.own > 1:
-            found.counts["first events missing"] += 1
+            inference.counts["first events missing"] += 1
         return
     step = event.own - before.own
     if step == 0:
-        found.counts["clocks that do not tick"] += 1
+        inference.counts["clocks that do not tick"] += 1
         if event.clock == before.clock:
-            found.counts["equal clocks"] += 1
+            inference.counts["equal clocks"] += 1
     elif step > 1:
-        wrong("gap", f"the log lacks {step - 1:,} events of {short(event.host)} before this one, its {event.own:,}th")
+        report(
+            "gap", f"the log lacks {step - 1:,} events of {shorten(event.host)} before this one, its {event.own:,}th"
+        )
     lost = [q for q, k in before.clock.items() if event.clock.get(q, 0) < k]
     if lost:
-        wrong(
+        report(
             "clock-decreases",
-            f"{short(event.host)} knew event {before.clock[lost[0]]:,} of {short(lost[0])} in line {before.line:,} and "
+            f"{shorten(event.host)} knew event {before.clock[lost[0]]:,} of {shorten(lost[0])} in line {before.line:,} and "
             f"now {event.clock.get(lost[0], 0):,}",
         )
 
 
-def _sources(
-    event: Event,
+def _find_sources(
+    event: ClockEvent,
     news: dict[str, int],
-    hosts: dict[str, list[Event]],
-    by_own: dict[tuple[str, int], Event],
-    found: Inferred,
-) -> list[Event]:
+    hosts: dict[str, list[ClockEvent]],
+    by_own: dict[tuple[str, int], ClockEvent],
+    inference: Inference,
+) -> list[ClockEvent]:
     """Return the events that `event` received from: the newly known events that no other of them already knew."""
     events = {q: by_own.get((q, k)) for q, k in news.items()}
     known = {q: source.clock for q, source in events.items() if source is not None}
@@ -201,67 +206,67 @@ def _sources(
             continue
         last = hosts[q][-1].own if q in hosts else 0
         if q not in hosts:
-            found.counts["received from processes that have no events in the log"] += 1
-            text = f"the clock has heard of {short(q)}, which has no events here{_spelling(q, hosts, found)}"
-            found.problems.append(Problem(event.file, event.line, "unknown-process", text))
+            inference.counts["received from processes that have no events in the log"] += 1
+            text = f"the clock has heard of {shorten(q)}, which has no events here{_spelling_hint(q, hosts, inference)}"
+            inference.problems.append(LogProblem(event.file, event.line, "unknown-process", text))
         elif k > last:
-            found.problems.append(
-                Problem(event.file, event.line, "ahead-of-owner",
-                        f"the clock knows event {k:,} of {short(q)}, whose last one in the log is {last:,}")
+            inference.problems.append(
+                LogProblem(event.file, event.line, "ahead-of-owner",
+                        f"the clock knows event {k:,} of {shorten(q)}, whose last one in the log is {last:,}")
             )  # fmt: skip
         else:
-            found.counts["received from events that the log lacks"] += 1
+            inference.counts["received from events that the log lacks"] += 1
     for source in direct:
-        _judge_source(event, source, found)
+        _check_dominates_source(event, source, inference)
     return direct
 
 
-def _judge_source(event: Event, source: Event, found: Inferred) -> None:
+def _check_dominates_source(event: ClockEvent, source: ClockEvent, inference: Inference) -> None:
     unknown = next((x for x, k in source.clock.items() if event.clock.get(x, 0) < k), None)
     if unknown is None:
         return
-    text = f"the clock knows event {source.own:,} of {short(source.host)} (line {source.line:,})"
+    text = f"the clock knows event {source.own:,} of {shorten(source.host)} (line {source.line:,})"
     if unknown == event.host:
-        text += f", which knows event {source.clock[unknown]:,} of {short(unknown)}, after this one"
+        text += f", which knows event {source.clock[unknown]:,} of {shorten(unknown)}, after this one"
     else:
-        text += f" but not event {source.clock[unknown]:,} of {short(unknown)}, which that one knew"
-    found.problems.append(Problem(event.file, event.line, "clocks-disagree", text))
+        text += f" but not event {source.clock[unknown]:,} of {shorten(unknown)}, which that one knew"
+    inference.problems.append(LogProblem(event.file, event.line, "clocks-disagree", text))
 
 
-def _execution(table: pa.Table, hosts: dict[str, list[Event]], found: Inferred) -> Execution:
+def _build_execution(table: pa.Table, hosts: dict[str, list[ClockEvent]], inference: Inference) -> Execution:
     """Build the execution. Each log event becomes its deliveries and then its send, or else one local event."""
-    readers: dict[int, list[str]] = {}
-    sent: dict[int, Event] = {}
+    receivers: dict[int, list[str]] = {}
+    sent: dict[int, ClockEvent] = {}
     for events in hosts.values():
         for event in events:
-            for source in found.sources.get(event.row, ()):
-                readers.setdefault(source.row, []).append(event.host)
+            for source in inference.sources.get(event.row, ()):
+                receivers.setdefault(source.row, []).append(event.host)
                 sent[source.row] = source
-    for row, names in readers.items():
+    for row, names in receivers.items():
         if len(set(names)) > 1:
-            found.counts["one event sent to several"] += 1
+            inference.counts["one event sent to several"] += 1
         if len(set(names)) < len(names):
-            found.counts["received twice by one process from one event"] += 1
-        readers[row] = sorted(set(names))
+            inference.counts["received twice by one process from one event"] += 1
+        receivers[row] = sorted(set(names))
     numbers = {name: i for i, name in enumerate(sorted(hosts))}
-    ids = {row: i for i, row in enumerate(sorted(readers))}
+    ids = {row: i for i, row in enumerate(sorted(receivers))}
     atoms: list[tuple[int, int, int, int]] = []  # row, process, kind, message
     ordered = sorted((e.row, rank, e) for events in hosts.values() for rank, e in enumerate(events))
     delivered: set[tuple[int, int]] = set()
     for row, _, event in _in_host_order(hosts, ordered):
         parts = []
-        for source in found.sources.get(row, ()):
+        for source in inference.sources.get(row, ()):
             if (source.row, numbers[event.host]) not in delivered:
                 delivered.add((source.row, numbers[event.host]))
                 parts.append((DELIVER, ids[source.row]))
         parts += [(SEND, ids[row])] if row in ids else []
         atoms += [(row, numbers[event.host], kind, message) for kind, message in parts or [(OTHER, -1)]]
-    return _arrays(table, atoms, numbers, [f"{e.host}:{e.own}" for _, e in sorted(sent.items())], readers)
+    return _pack_execution(table, atoms, numbers, [f"{e.host}:{e.own}" for _, e in sorted(sent.items())], receivers)
 
 
 def _in_host_order(
-    hosts: dict[str, list[Event]], ordered: list[tuple[int, int, Event]]
-) -> Iterable[tuple[int, int, Event]]:
+    hosts: dict[str, list[ClockEvent]], ordered: list[tuple[int, int, ClockEvent]]
+) -> Iterable[tuple[int, int, ClockEvent]]:
     """Yield the events in log order, but reorder each host's own events by its clock."""
     next_of = {host: iter(events) for host, events in hosts.items()}
     for _, rank, event in ordered:
@@ -269,12 +274,12 @@ def _in_host_order(
         yield found.row, rank, found
 
 
-def _arrays(
+def _pack_execution(
     table: pa.Table, atoms: list[tuple[int, int, int, int]], numbers: dict[str, int], names: list[str],
-    readers: dict[int, list[str]],
+    receivers: dict[int, list[str]],
 ) -> Execution:  # fmt: skip
     rows, process, kind, message = (np.array(column) for column in zip(*atoms, strict=True))
-    dests = [[numbers[name] for name in readers[row]] if k == SEND else [] for row, _, k, _ in atoms]
+    dests = [[numbers[name] for name in receivers[row]] if k == SEND else [] for row, _, k, _ in atoms]
     starts = np.zeros(len(atoms) + 1, np.int64)
     np.cumsum([len(d) for d in dests], out=starts[1:])
     times = table["time"].to_numpy()

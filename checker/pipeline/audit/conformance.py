@@ -20,15 +20,15 @@ from ...calls import ModelCalls
 from ...errors import UsageError
 from ...loading import LoadedModel, load_model
 from .execution import Execution
-from .judging import Judged
-from .pairing import ARRIVAL, Paired
-from .tables import DELIVER, SEND, short
+from .judging import Analysis
+from .pairing import ARRIVAL, Pairing
+from .tables import DELIVER, SEND, shorten
 
-MOST_PROCESSES = 62
+MAX_PROCESSES = 62
 FOLLOWS, UNDECIDED = "follows", "not judged"
 
 
-class Algorithm(NamedTuple):
+class ModelChoice(NamedTuple):
     """The arguments of `load_model` for the model that a log should follow."""
 
     model: Any
@@ -44,7 +44,7 @@ class Algorithm(NamedTuple):
 
 
 @cache
-def loaded(algorithm: Algorithm) -> LoadedModel:
+def load_replayable_model(algorithm: ModelChoice) -> LoadedModel:
     """Load the model. Raises UsageError if a message log does not determine the model's steps."""
     found = load_model(*algorithm)
     if not found.model.direct or found.model.semantic:
@@ -55,40 +55,40 @@ def loaded(algorithm: Algorithm) -> LoadedModel:
     return found
 
 
-class _Difference(Exception):
+class _Deviation(Exception):
     """Ends the replay. Its arguments are the verdict, the event and an explanation."""
 
 
-def conformance(judged: Judged, algorithm: Algorithm, files: Sequence[str]) -> dict[str, Any]:
+def check_conformance(analysis: Analysis, algorithm: ModelChoice, files: Sequence[str]) -> dict[str, Any]:
     """Replay an execution and return its `model` field for the JSON report. Raises ModelError if the model fails."""
-    execution, paired, order = judged.execution, judged.paired, judged.order
-    answer = {"name": algorithm.name, "verdict": UNDECIDED, "file": None, "line": None}
-    if execution is None or paired is None or order is None or judged.by_clocks or not paired.deliveries.any():
-        return answer | {"explanation": "a replay needs sends and deliveries with message ids"}
-    if not 2 <= len(execution.processes) <= MOST_PROCESSES:
-        return answer | {"explanation": f"a replay needs 2 to {MOST_PROCESSES} processes"}
-    replay = _Replay(execution, paired, loaded(algorithm))
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
+    result = {"name": algorithm.name, "verdict": UNDECIDED, "file": None, "line": None}
+    if execution is None or paired is None or order is None or analysis.by_clocks or not paired.deliveries.any():
+        return result | {"explanation": "a replay needs sends and deliveries with message ids"}
+    if not 2 <= len(execution.processes) <= MAX_PROCESSES:
+        return result | {"explanation": f"a replay needs 2 to {MAX_PROCESSES} processes"}
+    replay = _Replay(execution, paired, load_replayable_model(algorithm))
     try:
         for event in order.events:
-            replay.take(int(event))
+            replay.replay_event(int(event))
         for process in replay.ready:
             replay.check_held(process, execution.events, None)
-    except _Difference as difference:
+    except _Deviation as difference:
         verdict, event, explanation = difference.args
-        place = {"file": files[int(execution.file[event])], "line": int(execution.line[event])}
-        return answer | place | {"verdict": verdict, "explanation": explanation}
+        location = {"file": files[int(execution.file[event])], "line": int(execution.line[event])}
+        return result | location | {"verdict": verdict, "explanation": explanation}
     waits = (
         "no message was held without need"
         if (paired.arrived >= 0).any()
         else "the log has no arrivals, so needless waits cannot show"
     )
-    return answer | {"verdict": FOLLOWS, "explanation": f"the model allows every delivery; {waits}"}
+    return result | {"verdict": FOLLOWS, "explanation": f"the model allows every delivery; {waits}"}
 
 
 class _Replay:
     """The state of a replay: the model's states, the packets in transit, and arrived but undelivered messages."""
 
-    def __init__(self, execution: Execution, paired: Paired, model: LoadedModel) -> None:
+    def __init__(self, execution: Execution, paired: Pairing, model: LoadedModel) -> None:
         self.execution, self.paired, self.model = execution, paired, model
         names = execution.processes.to_pylist()
         by_name = sorted(range(len(names)), key=lambda p: (len(names[p]), names[p]))
@@ -102,19 +102,19 @@ class _Replay:
         self.ready: dict[int, dict[int, int]] = {p: {} for p in by_name}
         """For each process and message, the event since which the model would deliver the message."""
 
-    def take(self, event: int) -> None:
+    def replay_event(self, event: int) -> None:
         p, m, role = int(self.execution.process[event]), int(self.execution.message[event]), self.paired.role[event]
         if role == SEND:
             self.check_held(p, event, event)
             self._send(event, p, m)
         elif role == ARRIVAL and not 0 <= self.paired.delivered[self.paired.copy[event]] < event:
             self.arrived[p][m] = event
-            if self._steps(p, m):
+            if self._delivery_steps(p, m):
                 self.ready[p][m] = event
         elif role == DELIVER and (m, self.number[p]) in self.packets:
             self._deliver(event, p, m)
 
-    def _steps(self, p: int, m: int) -> tuple[Step, ...]:
+    def _delivery_steps(self, p: int, m: int) -> tuple[Step, ...]:
         """Return the steps that deliver `m` at `p` now. A FIFO model is offered only a channel's oldest packet."""
         packet = self.packets.get((m, self.number[p]))
         if packet is None or self.channels.get((packet.sender, packet.to), [m])[0] != m:
@@ -130,12 +130,16 @@ class _Replay:
         if not dests:
             return
         if (load == "broadcast" and dests != others) or (load == "unicast" and len(dests) > 1):
-            goes = f"{self._name(m)} goes to {len(dests)} of the {len(others)} other processes"
-            raise _Difference(UNDECIDED, event, f"the model is made for {load}s, but {goes}")
+            goes = f"{self._message_name(m)} goes to {len(dests)} of the {len(others)} other processes"
+            raise _Deviation(UNDECIDED, event, f"the model is made for {load}s, but {goes}")
         self.sent[p] += 1
         steps = self.calls.send(self.states[p], Message(me, self.sent[p], dests))
         if not steps:
-            raise _Difference("sent too early", event, f"{self._at(p)} sent {self._name(m)}, but the model would wait")
+            raise _Deviation(
+                "sent too early",
+                event,
+                f"{self._process_name(p)} sent {self._message_name(m)}, but the model would wait",
+            )
         for packet in self._apply(event, p, steps).packets:
             assert isinstance(packet, Packet)
             self.packets[m, packet.to] = packet
@@ -143,21 +147,23 @@ class _Replay:
                 self.channels.setdefault((me, packet.to), deque()).append(m)
 
     def _deliver(self, event: int, p: int, m: int) -> None:
-        steps = self._steps(p, m)
+        steps = self._delivery_steps(p, m)
         if not steps:
-            text = f"{self._at(p)} delivered {self._name(m)}, but the model would still hold it back"
-            raise _Difference("delivered too early", event, text)
+            text = f"{self._process_name(p)} delivered {self._message_name(m)}, but the model would still hold it back"
+            raise _Deviation("delivered too early", event, text)
         self.ready[p].pop(m, None)
         self.check_held(p, self.arrived[p].pop(m, event), event)
         self._apply(event, p, steps)
         packet = self.packets.pop((m, self.number[p]))
         if self.channels:
             self.channels[packet.sender, packet.to].popleft()
-        self.ready[p] |= {held: event for held in self.arrived[p] if held not in self.ready[p] and self._steps(p, held)}
+        self.ready[p] |= {
+            held: event for held in self.arrived[p] if held not in self.ready[p] and self._delivery_steps(p, held)
+        }
 
     def _apply(self, event: int, p: int, steps: Sequence[Step]) -> Step:
         if len(steps) > 1:
-            raise _Difference(UNDECIDED, event, "the model has a choice here, and the log does not say which it made")
+            raise _Deviation(UNDECIDED, event, "the model has a choice here, and the log does not say which it made")
         self.states[p] = steps[0].state
         return steps[0]
 
@@ -166,18 +172,22 @@ class _Replay:
         for m, since in self.ready[p].items():
             if since >= before:
                 return
-            if self._steps(p, m):
+            if self._delivery_steps(p, m):
                 instead = "never delivered it"
                 if event is not None:
                     verb = "sent" if self.paired.role[event] == SEND else "delivered"
-                    instead = f"first {verb} {self._name(int(self.execution.message[event]))}"
-                could = f"the model would deliver {self._name(m)} from line {int(self.execution.line[since]):,} on"
-                raise _Difference(
-                    "held without need", since if event is None else event, f"{could}, but {self._at(p)} {instead}"
+                    instead = f"first {verb} {self._message_name(int(self.execution.message[event]))}"
+                could = (
+                    f"the model would deliver {self._message_name(m)} from line {int(self.execution.line[since]):,} on"
+                )
+                raise _Deviation(
+                    "held without need",
+                    since if event is None else event,
+                    f"{could}, but {self._process_name(p)} {instead}",
                 )
 
-    def _name(self, m: int) -> str:
-        return short(self.execution.message_name(m))
+    def _message_name(self, m: int) -> str:
+        return shorten(self.execution.message_name(m))
 
-    def _at(self, p: int) -> str:
-        return short(self.execution.process_name(p))
+    def _process_name(self, p: int) -> str:
+        return shorten(self.execution.process_name(p))

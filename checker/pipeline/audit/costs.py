@@ -16,44 +16,44 @@ from precede.models import Message, Model, Packet
 from precede.models.catalog import CATALOG
 
 from .execution import Execution
-from .judging import Judged
-from .long_costs import long_costs
-from .pairing import Ordered, Paired
+from .judging import Analysis
+from .long_costs import compute_costs_compiled
+from .pairing import EventOrder, Pairing
 from .tables import DELIVER, SEND
 
 ALGORITHMS = ("ks", "rst", "ses", "jang")
-MOST_COPIES = 5000
-MOST_PROCESSES = 60
-MOST_CELLS = 3_000_000
+MAX_MODEL_COPIES = 5000
+MAX_MODEL_PROCESSES = 60
+MAX_MODEL_WORK = 3_000_000
 """The limit on copies times processes squared, which determines the running time of the Python models."""
 
 
-def costs_of(judged: Judged, compiled: bool = False) -> dict[str, Any]:
+def compute_costs(analysis: Analysis, compiled: bool = False) -> dict[str, Any]:
     """Return each algorithm's copies and the total, mean and maximum units and bytes; None if the log is too large.
 
     `compiled` selects the compiled algorithms even where the Python models would be fast enough.
     """
-    execution, paired, order = judged.execution, judged.paired, judged.order
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
     if execution is None or paired is None or order is None:
         return {}
     n = len(execution.processes)
     copies = int((paired.copy_end - paired.copy_start).sum())
     if n < 2 or copies == 0:
         return {}
-    if compiled or n > MOST_PROCESSES or copies > MOST_COPIES or copies * n * n > MOST_CELLS:
-        return long_costs(execution, paired, order, ALGORITHMS) or dict.fromkeys(ALGORITHMS)
-    events = _traffic(execution, paired, order)
-    return {name: _cost(CATALOG[name](), n, events) for name in ALGORITHMS}
+    if compiled or n > MAX_MODEL_PROCESSES or copies > MAX_MODEL_COPIES or copies * n * n > MAX_MODEL_WORK:
+        return compute_costs_compiled(execution, paired, order, ALGORITHMS) or dict.fromkeys(ALGORITHMS)
+    events = _extract_traffic(execution, paired, order)
+    return {name: _model_cost(CATALOG[name](), n, events) for name in ALGORITHMS}
 
 
-TOO_LARGE = "control information: not computed for so many processes, or so many messages in transit at once"
+TOO_LARGE_NOTE = "control information: not computed for so many processes, or so many messages in transit at once"
 
 
 Traffic = list[tuple[int, Message]]
 """Events as (process, the message that it sends or receives), with processes numbered from 1."""
 
 
-def _traffic(execution: Execution, paired: Paired, order: Ordered) -> Traffic:
+def _extract_traffic(execution: Execution, paired: Pairing, order: EventOrder) -> Traffic:
     """Return the sends and deliveries in order, with each sender's messages numbered from 1."""
     counts: dict[int, int] = {}
     messages: dict[int, Message] = {}
@@ -71,14 +71,14 @@ def _traffic(execution: Execution, paired: Paired, order: Ordered) -> Traffic:
     return traffic
 
 
-def _cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
+def _model_cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
     states = {p: model.start(p, n) for p in range(1, n + 1)}
     arrived: dict[int, deque[Packet]] = {p: deque() for p in states}
     in_transit: dict[tuple[int, int, int], Packet] = {}
     units, sizes, held = [], [], 0
     for p, message in traffic:
         if message.sender == p:
-            step = _first(model.send(states[p], message))
+            step = _first_step(model.send(states[p], message))
             states[p] = step.state
             for packet in step.packets:
                 in_transit[p, message.number, packet.to] = packet
@@ -87,7 +87,7 @@ def _cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
             continue
         arrived[p].append(in_transit.pop((message.sender, message.number, p)))
         before = len(arrived[p])
-        states[p] = _take(model, states[p], arrived[p])
+        states[p] = _deliver_ready(model, states[p], arrived[p])
         held += len(arrived[p]) >= before
     count = max(1, len(sizes))
     return {
@@ -102,12 +102,12 @@ def _cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
     }
 
 
-def _take(model: Model, state: Any, arrived: deque[Packet]) -> Any:
+def _deliver_ready(model: Model, state: Any, arrived: deque[Packet]) -> Any:
     """Deliver every arrived packet that the model allows, and return the new state."""
     waiting = len(arrived)
     while waiting:
         packet = arrived.popleft()
-        step = _first(model.receive(state, packet))
+        step = _first_step(model.receive(state, packet))
         if step is None:
             arrived.append(packet)
             waiting -= 1
@@ -116,6 +116,6 @@ def _take(model: Model, state: Any, arrived: deque[Packet]) -> Any:
     return state
 
 
-def _first(steps: Any) -> Any:
+def _first_step(steps: Any) -> Any:
     """Return the model's first step (its default readings are deterministic), or None if it waits."""
     return steps if steps is None or hasattr(steps, "state") else next(iter(steps), None)

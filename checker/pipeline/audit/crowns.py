@@ -18,15 +18,15 @@ from typing import NamedTuple
 import numpy as np
 
 from ...engine.compiled import kernel
-from .chains import chain
+from .chains import find_chain
 from .execution import Array, Execution
-from .pairing import Ordered, Paired, by_process
-from .synchrony import stuck_messages
+from .pairing import EventOrder, Pairing, group_by_process
+from .synchrony import remove_synchronous_messages
 from .tables import DELIVER, SEND
 
-WINDOW_CELLS = 16_000_000
-MOST_WINDOW = 200_000
-MOST_SEARCHED = 1500
+MAX_WINDOW_CELLS = 16_000_000
+MAX_WINDOW = 200_000
+MAX_SEARCHED = 1500
 """The most messages to search for a crown of three or more."""
 
 
@@ -40,46 +40,47 @@ class Crown(NamedTuple):
     exact: bool
 
 
-def smallest_crown(execution: Execution, paired: Paired, order: Ordered) -> Crown | None:
+def find_smallest_crown(execution: Execution, paired: Pairing, order: EventOrder) -> Crown | None:
     """Return a smallest crown, or None exactly if the execution is realisable with synchronous communication."""
-    stands, taken = stuck_messages(execution, paired, order)
-    if (stands < 0).all():
+    stuck_at, removed = remove_synchronous_messages(execution, paired, order)
+    if (stuck_at < 0).all():
         return None
-    messages, is_exact = _two(execution, paired, order), True
+    messages, is_exact = _find_crown_of_two(execution, paired, order), True
     if not messages:
-        messages, is_exact = _several(execution, paired, order, taken)
+        messages, is_exact = _find_longer_crown(execution, paired, order, removed)
     if not messages:
-        messages, is_exact = _walked(execution, paired, order, stands, taken), False
+        messages, is_exact = _find_any_crown(execution, paired, order, stuck_at, removed), False
     links = [
-        _to_delivery(execution, paired, order, m, messages[(i + 1) % len(messages)]) for i, m in enumerate(messages)
+        _chain_to_delivery(execution, paired, order, m, messages[(i + 1) % len(messages)])
+        for i, m in enumerate(messages)
     ]
     return Crown(messages, tuple(found for found, _ in links), tuple(event for _, event in links), is_exact)
 
 
-def _to_delivery(
-    execution: Execution, paired: Paired, order: Ordered, one: int, other: int
+def _chain_to_delivery(
+    execution: Execution, paired: Pairing, order: EventOrder, one: int, other: int
 ) -> tuple[tuple[int, ...], int]:
     """Return a shortest chain from the send of message `one` to a delivery of `other`, and that delivery."""
     best: tuple[tuple[int, ...], int] = ((), -1)
     for c in range(paired.copy_start[other], paired.copy_end[other]):
         event = int(paired.delivered[c])
-        found = chain(execution, order, paired.role, int(paired.send[one]), event) if event >= 0 else None
+        found = find_chain(execution, order, paired.role, int(paired.send[one]), event) if event >= 0 else None
         if found is not None and (best[1] < 0 or len(found) < len(best[0])):
             best = found, event
     return best
 
 
-def _two(execution: Execution, paired: Paired, order: Ordered) -> tuple[int, ...]:
+def _find_crown_of_two(execution: Execution, paired: Pairing, order: EventOrder) -> tuple[int, ...]:
     """Return the first two messages in a window that form a crown, or an empty tuple."""
     n = len(execution.processes)
-    window = int(max(64, min(MOST_WINDOW, WINDOW_CELLS // n)))
+    window = int(max(64, min(MAX_WINDOW, MAX_WINDOW_CELLS // n)))
     length = len(order.events)
     for begin in range(0, max(1, length), window):
         end = min(length, begin + 2 * window)
-        reach = _reach(execution, paired, order.events[begin:end])
-        start, sent = by_process(reach.sender, n)
+        reach = _compute_precedence(execution, paired, order.events[begin:end])
+        start, sent = group_by_process(reach.sender, n)
         best, which = np.zeros(reach.known.shape, np.int32), np.zeros(reach.known.shape, np.int32)
-        one, other = _two_in(reach, start, sent, best, which)
+        one, other = _search_crown_of_two(reach, start, sent, best, which)
         if one >= 0:
             return one, other
         if end == length:
@@ -87,7 +88,7 @@ def _two(execution: Execution, paired: Paired, order: Ordered) -> tuple[int, ...
     return ()
 
 
-class Reach(NamedTuple):
+class SendPrecedence(NamedTuple):
     """The messages sent in a set of events, numbered from 1 for each sender. `known[i, q]` is the number of sends of
     process q that causally precede some delivery of message i."""
 
@@ -97,20 +98,20 @@ class Reach(NamedTuple):
     known: Array
 
 
-def _reach(execution: Execution, paired: Paired, events: Array) -> Reach:
+def _compute_precedence(execution: Execution, paired: Pairing, events: Array) -> SendPrecedence:
     """Compute the `SendPrecedence` of the messages that `events` send."""
     n, messages = len(execution.processes), execution.message[events[paired.role[events] == SEND]].astype(np.int64)
     local = np.full(len(execution.messages), -1, np.int32)
     local[messages] = np.arange(len(messages))
     sender, number = np.zeros(len(messages), np.int32), np.zeros(len(messages), np.int32)
-    reach = Reach(messages, sender, number, np.zeros((len(messages), n), np.int32))
-    _follow(events, execution.process, execution.message, paired.role, local, reach, np.zeros_like(reach.known),
+    reach = SendPrecedence(messages, sender, number, np.zeros((len(messages), n), np.int32))
+    _propagate_clocks(events, execution.process, execution.message, paired.role, local, reach, np.zeros_like(reach.known),
             np.zeros((n, n), np.int32))  # fmt: skip
     return reach
 
 
 @kernel
-def _follow(events, process, message, role, local, reach, carried, clock):  # type: ignore[no-untyped-def]
+def _propagate_clocks(events, process, message, role, local, reach, carried, clock):  # type: ignore[no-untyped-def]
     for k in range(len(events)):
         e = events[k]
         i = local[message[e]] if message[e] >= 0 else -1
@@ -129,7 +130,7 @@ def _follow(events, process, message, role, local, reach, carried, clock):  # ty
 
 
 @kernel
-def _two_in(reach, start, sent, best, which):  # type: ignore[no-untyped-def]
+def _search_crown_of_two(reach, start, sent, best, which):  # type: ignore[no-untyped-def]
     ids, sender, number, known = reach
     count, n = known.shape
     for p in range(n):
@@ -151,12 +152,14 @@ def _two_in(reach, start, sent, best, which):  # type: ignore[no-untyped-def]
     return -1, -1
 
 
-def _several(execution: Execution, paired: Paired, order: Ordered, taken: Array) -> tuple[tuple[int, ...], bool]:
+def _find_longer_crown(
+    execution: Execution, paired: Pairing, order: EventOrder, removed: Array
+) -> tuple[tuple[int, ...], bool]:
     """Return a shortest cycle among the first remaining messages, and whether the search covered them all."""
-    left = np.nonzero((taken == 0) & (paired.send >= 0))[0]
-    left = left[order.place[paired.send[left]] >= 0]
-    left = left[np.argsort(order.place[paired.send[left]], kind="stable")]
-    searched = left[:MOST_SEARCHED]
+    left = np.nonzero((removed == 0) & (paired.send >= 0))[0]
+    left = left[order.rank[paired.send[left]] >= 0]
+    left = left[np.argsort(order.rank[paired.send[left]], kind="stable")]
+    searched = left[:MAX_SEARCHED]
     among = np.zeros(len(execution.messages), np.uint8)
     among[searched] = 1
     mine = (execution.message >= 0) & (among[execution.message] == 1)
@@ -164,15 +167,15 @@ def _several(execution: Execution, paired: Paired, order: Ordered, taken: Array)
     is_whole = len(searched) == len(left)
     if not len(events):
         return (), False
-    reach = _reach(execution, paired, events)
+    reach = _compute_precedence(execution, paired, events)
     parent, depth, queue = (np.zeros(len(reach.ids), np.int32) for _ in range(3))
     found = np.zeros(len(reach.ids), np.int64)
-    length = _shortest(reach, parent, depth, queue, found)
+    length = _shortest_cycle(reach, parent, depth, queue, found)
     return tuple(found[:length].tolist()), is_whole
 
 
 @kernel
-def _shortest(reach, parent, depth, queue, shortest):  # type: ignore[no-untyped-def]
+def _shortest_cycle(reach, parent, depth, queue, shortest):  # type: ignore[no-untyped-def]
     """Write a shortest cycle into `shortest`, by breadth-first search from each message; return its length or 0."""
     ids, sender, number, known = reach
     count, length = len(ids), 0
@@ -203,9 +206,11 @@ def _shortest(reach, parent, depth, queue, shortest):  # type: ignore[no-untyped
     return length
 
 
-def _walked(execution: Execution, paired: Paired, order: Ordered, stands: Array, taken: Array) -> tuple[int, ...]:
+def _find_any_crown(
+    execution: Execution, paired: Pairing, order: EventOrder, stuck_at: Array, removed: Array
+) -> tuple[int, ...]:
     """Return some crown: go from each remaining message to one that blocks it at a process, until one repeats."""
-    current = int(execution.message[int(stands[stands >= 0][0])])
+    current = int(execution.message[int(stuck_at[stuck_at >= 0][0])])
     path: list[int] = []
     while current not in path:
         path.append(current)
@@ -213,22 +218,22 @@ def _walked(execution: Execution, paired: Paired, order: Ordered, stands: Array,
         events += [
             int(paired.delivered[c])
             for c in range(paired.copy_start[current], paired.copy_end[current])
-            if paired.delivered[c] >= 0 and order.place[paired.delivered[c]] >= 0
+            if paired.delivered[c] >= 0 and order.rank[paired.delivered[c]] >= 0
         ]
-        before = [int(stands[execution.process[e]]) for e in events]
+        before = [int(stuck_at[execution.process[e]]) for e in events]
         others = [int(execution.message[b]) for b in before if b >= 0 and execution.message[b] != current]
         if not others:
-            return _between(execution, paired, order, current)
+            return _self_message_crown(execution, paired, order, current)
         current = others[0]
     return tuple(reversed(path[path.index(current) :]))
 
 
-def _between(execution: Execution, paired: Paired, order: Ordered, message: int) -> tuple[int, int]:
+def _self_message_crown(execution: Execution, paired: Pairing, order: EventOrder, message: int) -> tuple[int, int]:
     """Return a message to its own sender, and another message with an event between its send and its delivery."""
     process = execution.process[paired.send[message]]
     for e in range(int(paired.send[message]) + 1, execution.events):
         other = int(execution.message[e])
-        is_here = execution.process[e] == process and paired.role[e] in (SEND, DELIVER) and order.place[e] >= 0
+        is_here = execution.process[e] == process and paired.role[e] in (SEND, DELIVER) and order.rank[e] >= 0
         if is_here and other != message and paired.deliveries[other]:
             return message, other
     raise AssertionError("no message stands in the way")

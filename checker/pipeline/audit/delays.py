@@ -8,8 +8,8 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from .execution import Array
-from .judging import Judged
-from .pairing import by_process
+from .judging import Analysis
+from .pairing import group_by_process
 
 
 class Delays(NamedTuple):
@@ -21,22 +21,22 @@ class Delays(NamedTuple):
     time: Array
 
 
-def delays_of(judged: Judged) -> Delays:
+def compute_delays(analysis: Analysis) -> Delays:
     """Return how long each early copy would have been held back until all its predecessors were delivered."""
-    execution, paired, held = judged.execution, judged.paired, judged.held
-    if execution is None or paired is None or held is None or not len(judged.early):
+    execution, paired, held = analysis.execution, analysis.paired, analysis.held
+    if execution is None or paired is None or held is None or not len(analysis.early):
         nothing = np.zeros(0, np.int64)
         return Delays(nothing, nothing, np.zeros(0))
-    start, lines = by_process(execution.process, len(execution.processes))
-    last = held.causal[judged.early].astype(np.int64)
-    here = paired.delivered[judged.early]
-    until = np.where(last >= 0, lines[start[paired.to[judged.early]] + np.maximum(last, 0)], -1)
+    start, lines = group_by_process(execution.process, len(execution.processes))
+    last = held.causal[analysis.early].astype(np.int64)
+    here = paired.delivered[analysis.early]
+    until = np.where(last >= 0, lines[start[paired.to[analysis.early]] + np.maximum(last, 0)], -1)
     events = np.where(last >= 0, last - paired.position[here], -1)
     time = np.where(until >= 0, execution.time[until] - execution.time[here], np.nan)
     return Delays(until, events, time)
 
 
-def summary(judged: Judged, delays: Delays) -> dict[str, Any]:
+def summarise_delays(analysis: Analysis, delays: Delays) -> dict[str, Any]:
     """Return the `delays` field of an execution's JSON document."""
     late = delays.events[delays.events >= 0]
     time = delays.time[np.isfinite(delays.time)]

@@ -9,62 +9,62 @@ from collections.abc import Sequence
 from math import isfinite
 from typing import Any
 
-from .chains import Pair
-from .clocks import Problem
-from .costs import TOO_LARGE, costs_of
+from .chains import ViolatingPair
+from .clocks import LogProblem
+from .costs import TOO_LARGE_NOTE, compute_costs
 from .crowns import Crown
-from .delays import Delays, delays_of, summary
+from .delays import Delays, compute_delays, summarise_delays
 from .execution import Execution
-from .judging import Judged
-from .pairing import Paired
-from .tables import short
+from .judging import Analysis
+from .pairing import Pairing
+from .tables import shorten
 
-MOST_VIOLATIONS = 100_000
+MAX_VIOLATIONS = 100_000
 SHOWN_VIOLATIONS = 100
-CLOCKS_ONLY = (
+CLOCKS_ONLY_NOTE = (
     "messages were inferred from vector clocks. An overtaken message does not change its receiver's clock, so "
     "violations of causal order and of FIFO do not show"
 )
 
 
-class Describer:
+class DocumentBuilder:
     """Builds the JSON document and table rows of one analysed execution. `files` are the names of the logs."""
 
-    def __init__(self, judged: Judged, files: Sequence[str]) -> None:
-        self.judged = judged
+    def __init__(self, analysis: Analysis, files: Sequence[str]) -> None:
+        self.analysis = analysis
         self.files = files
-        self.delays: Delays = delays_of(judged)
+        self.delays: Delays = compute_delays(analysis)
 
-    def document(self, long: bool = False) -> dict[str, Any]:
+    def document(self, is_long: bool = False) -> dict[str, Any]:
         """Return one entry of `executions` in the precede-audit JSON format (`checker.formats.audit`)."""
-        judged = self.judged
-        costs = costs_of(judged, long)
-        notes = [CLOCKS_ONLY] if judged.by_clocks else list(judged.notes)
+        analysis = self.analysis
+        costs = compute_costs(analysis, is_long)
+        notes = [CLOCKS_ONLY_NOTE] if analysis.by_clocks else list(analysis.notes)
         if any(cost is None for cost in costs.values()):
-            notes.append(TOO_LARGE)
+            notes.append(TOO_LARGE_NOTE)
         return {
-            "execution": judged.name,
-            "verdict": judged.verdict,
-            "well_formed": not judged.counts,
-            "messages_from": "vector clocks" if judged.by_clocks else "ids",
+            "execution": analysis.name,
+            "verdict": analysis.verdict,
+            "well_formed": not analysis.problem_counts,
+            "messages_from": "vector clocks" if analysis.by_clocks else "ids",
             **self._sizes(),
-            "problem_counts": dict(sorted(judged.counts.items())),
-            "problems": [self._problem(problem) for problem in judged.problems],
-            "not_told": dict(sorted(judged.untold.items())),
-            "early_deliveries": len(judged.early),
-            "early_before_undelivered": judged.overtook_lost,
-            "early_in_channel": len(judged.early_fifo),
-            "crown": self._crown(judged.crown),
-            "causal_pair": self.pair(judged.causal_pair),
-            "fifo_pair": self.pair(judged.fifo_pair),
-            "violations": self.violations(SHOWN_VIOLATIONS),
-            "delays": summary(judged, self.delays),
+            "problem_counts": dict(sorted(analysis.problem_counts.items())),
+            "problems": [self._describe_problem(problem) for problem in analysis.problems],
+            "not_told": dict(sorted(analysis.ambiguities.items())),
+            "early_deliveries": len(analysis.early),
+            "early_before_undelivered": analysis.overtook_undelivered,
+            "early_in_channel": len(analysis.early_fifo),
+            "crown": self._describe_crown(analysis.crown),
+            "causal_pair": self.describe_pair(analysis.causal_pair),
+            "fifo_pair": self.describe_pair(analysis.fifo_pair),
+            "violations": self.violation_rows(SHOWN_VIOLATIONS),
+            "delays": summarise_delays(analysis, self.delays),
             "control_information": costs,
             "notes": notes,
         }
 
     def _sizes(self) -> dict[str, Any]:
-        execution, paired = self.judged.execution, self.judged.paired
+        execution, paired = self.analysis.execution, self.analysis.paired
         if execution is None or paired is None:
             processes = 0 if execution is None else len(execution.processes)
             events = 0 if execution is None else execution.events
@@ -72,13 +72,13 @@ class Describer:
         copies = int((paired.copy_end - paired.copy_start).sum())
         return {
             "processes": len(execution.processes),
-            "events": events_of_log(execution),
+            "events": count_log_events(execution),
             "messages": int((paired.send >= 0).sum()),
             "copies": copies,
             "undelivered": copies - int(paired.deliveries.sum()),
         }
 
-    def _problem(self, problem: Problem) -> dict[str, Any]:
+    def _describe_problem(self, problem: LogProblem) -> dict[str, Any]:
         return {
             "file": self.files[problem.file],
             "line": problem.line,
@@ -86,26 +86,28 @@ class Describer:
             "text": problem.text,
         }
 
-    def problems(self) -> list[dict[str, Any]]:
+    def problem_rows(self) -> list[dict[str, Any]]:
         """Return the rows of the `PROBLEMS` table, without the execution's name."""
-        return [self._problem(problem) for problem in self.judged.problems]
+        return [self._describe_problem(problem) for problem in self.analysis.problems]
 
-    def violations(self, most: int = MOST_VIOLATIONS) -> list[dict[str, Any]]:
+    def violation_rows(self, limit: int = MAX_VIOLATIONS) -> list[dict[str, Any]]:
         """Return at most `limit` rows of the `VIOLATIONS` table, without the execution's name."""
-        execution, paired = self.judged.execution, self.judged.paired
+        execution, paired = self.analysis.execution, self.analysis.paired
         if execution is None or paired is None:
             return []
-        in_channel = set(self.judged.early_fifo.tolist()) if len(self.judged.early) else set()
+        in_channel = set(self.analysis.early_fifo.tolist()) if len(self.analysis.early) else set()
         return [
-            self._violation(execution, paired, i, int(copy), int(copy) in in_channel)
-            for i, copy in enumerate(self.judged.early[:most])
+            self._describe_violation(execution, paired, i, int(copy), int(copy) in in_channel)
+            for i, copy in enumerate(self.analysis.early[:limit])
         ]
 
-    def _violation(self, execution: Execution, paired: Paired, i: int, copy: int, is_fifo: bool) -> dict[str, Any]:
+    def _describe_violation(
+        self, execution: Execution, paired: Pairing, i: int, copy: int, is_fifo: bool
+    ) -> dict[str, Any]:
         here, until = int(paired.delivered[copy]), int(self.delays.until[i])
         time = float(self.delays.time[i])
         return {
-            "early": execution.message_name(int(paired.of[copy])),
+            "early": execution.message_name(int(paired.message_of[copy])),
             "process": execution.process_name(int(paired.to[copy])),
             "early_file": self.files[int(execution.file[here])],
             "early_line": int(execution.line[here]),
@@ -116,23 +118,23 @@ class Describer:
             "held_time": time if isfinite(time) else None,
         }
 
-    def _event(self, event: int) -> dict[str, Any] | None:
-        execution = self.judged.execution
+    def _describe_event(self, event: int) -> dict[str, Any] | None:
+        execution = self.analysis.execution
         if event < 0 or execution is None:
             return None
         return {
             "process": execution.process_name(int(execution.process[event])),
             "file": self.files[int(execution.file[event])],
             "line": int(execution.line[event]),
-            "text": execution.text_of(event),
+            "text": execution.event_text(event),
         }
 
-    def pair(self, pair: Pair | None) -> dict[str, Any] | None:
+    def describe_pair(self, pair: ViolatingPair | None) -> dict[str, Any] | None:
         """Return a violating pair, with its events and causal chain, in the precede-audit format."""
-        execution, paired = self.judged.execution, self.judged.paired
+        execution, paired = self.analysis.execution, self.analysis.paired
         if pair is None or execution is None or paired is None:
             return None
-        early = int(paired.of[pair.early])
+        early = int(paired.message_of[pair.early])
         late_copy = next(
             c
             for c in range(paired.copy_start[pair.late], paired.copy_end[pair.late])
@@ -142,17 +144,17 @@ class Describer:
             "late": execution.message_name(pair.late),
             "early": execution.message_name(early),
             "process": execution.process_name(int(paired.to[pair.early])),
-            "late_sent": self._event(int(paired.send[pair.late])),
-            "early_sent": self._event(int(paired.send[early])),
-            "early_delivered": self._event(int(paired.delivered[pair.early])),
-            "late_delivered": self._event(int(paired.delivered[late_copy])),
-            "chain": self._chain(pair.chain, int(paired.send[early])),
+            "late_sent": self._describe_event(int(paired.send[pair.late])),
+            "early_sent": self._describe_event(int(paired.send[early])),
+            "early_delivered": self._describe_event(int(paired.delivered[pair.early])),
+            "late_delivered": self._describe_event(int(paired.delivered[late_copy])),
+            "chain": self._describe_chain(pair.chain, int(paired.send[early])),
             "smallest": pair.exact,
         }
 
-    def _chain(self, messages: Sequence[int], last: int) -> list[dict[str, Any]]:
+    def _describe_chain(self, messages: Sequence[int], last: int) -> list[dict[str, Any]]:
         """Describe a chain that ends at event `last`: each message with its send and the delivery that continues it."""
-        execution, paired = self.judged.execution, self.judged.paired
+        execution, paired = self.analysis.execution, self.analysis.paired
         assert execution is not None and paired is not None
         found = []
         passed_on = [int(paired.send[m]) for m in messages[1:]] + [last]
@@ -163,14 +165,14 @@ class Describer:
             found.append(
                 {
                     "message": execution.message_name(m),
-                    "sent": self._event(int(paired.send[m])),
-                    "delivered": self._event(delivered),
+                    "sent": self._describe_event(int(paired.send[m])),
+                    "delivered": self._describe_event(delivered),
                 }
             )
         return found
 
-    def _crown(self, crown: Crown | None) -> dict[str, Any] | None:
-        execution, paired = self.judged.execution, self.judged.paired
+    def _describe_crown(self, crown: Crown | None) -> dict[str, Any] | None:
+        execution, paired = self.analysis.execution, self.analysis.paired
         if crown is None or execution is None or paired is None:
             return None
         links = []
@@ -178,37 +180,37 @@ class Describer:
             links.append(
                 {
                     "message": execution.message_name(m),
-                    "sent": self._event(int(paired.send[m])),
-                    "chain": self._chain(chain, delivered),
-                    "next_delivered": self._event(delivered),
+                    "sent": self._describe_event(int(paired.send[m])),
+                    "chain": self._describe_chain(chain, delivered),
+                    "next_delivered": self._describe_event(delivered),
                 }
             )
         return {"size": len(crown.messages), "messages": links, "smallest": crown.exact}
 
 
-def violation_sentence(pair: dict[str, Any]) -> str:
+def format_violation(pair: dict[str, Any]) -> str:
     """Return a sentence that explains a result of `DocumentBuilder.describe_pair`."""
-    early, late = _named("message", pair["early"]), _named("message", pair["late"])
-    sender = _named("process", pair["early_sent"]["process"])
-    chain = [_named("message", link["message"]) for link in pair["chain"]]
+    early, late = _display_name("message", pair["early"]), _display_name("message", pair["late"])
+    sender = _display_name("process", pair["early_sent"]["process"])
+    chain = [_display_name("message", link["message"]) for link in pair["chain"]]
     if not chain:
         why = f"which {sender} had sent first"
     elif chain == [late]:
         why = f"which {sender} had seen when it sent {early}"
     elif len(chain) == 1:
-        first = _named("process", pair["late_sent"]["process"])
+        first = _display_name("process", pair["late_sent"]["process"])
         why = f"although {first} sent {late} before {chain[0]}, and {sender} had seen {chain[0]} when it sent {early}"
     else:
         why = f"although {sender} sent {early} after seeing {chain[-1]}, which causally follows {late}"
-    return f"{early} was delivered at {_named('process', pair['process'])} before {late}, {why}"
+    return f"{early} was delivered at {_display_name('process', pair['process'])} before {late}, {why}"
 
 
-def _named(noun: str, name: str) -> str:
+def _display_name(noun: str, name: str) -> str:
     """Shorten a name from the log. Prefix a bare number with `noun`, to tell process 2 from message 2."""
-    return f"{noun} {short(name)}" if name.isdecimal() else short(name)
+    return f"{noun} {shorten(name)}" if name.isdecimal() else shorten(name)
 
 
-def events_of_log(execution: Execution) -> int:
+def count_log_events(execution: Execution) -> int:
     """Count the events as the log has them: an event that both delivers and sends counts once."""
     if execution.source is None:
         return execution.events

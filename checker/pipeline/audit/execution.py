@@ -50,7 +50,7 @@ class Execution:
         """Return the id that the log uses for a message."""
         return str(self.messages[number].as_py())
 
-    def text_of(self, event: int) -> str | None:
+    def event_text(self, event: int) -> str | None:
         """Return the log's text for an event, or None."""
         if self.text is None:
             return None
@@ -59,7 +59,7 @@ class Execution:
         return None if text is None else str(text)
 
 
-def from_table(name: str, table: pa.Table) -> Execution:
+def execution_from_table(name: str, table: pa.Table) -> Execution:
     """Build an execution from an `EVENTS` table with message ids, keeping the order of the rows."""
     lists = table["destinations"].combine_chunks()
     lists = pa.concat_arrays(lists.chunks) if isinstance(lists, pa.ChunkedArray) else lists
@@ -67,34 +67,34 @@ def from_table(name: str, table: pa.Table) -> Execution:
     known = (lengths > 0).astype(np.uint8)
     starts = np.zeros(table.num_rows + 1, np.int64)
     np.cumsum(lengths, out=starts[1:])
-    own = _joined(table["process"])
-    names, numbers = _numbered(pa.concat_arrays([own, pc.list_flatten(lists).cast(pa.string())]))
-    ids, message = _numbered(_joined(table["message"]))
+    own = _combine_chunks(table["process"])
+    names, numbers = _dictionary_encode(pa.concat_arrays([own, pc.list_flatten(lists).cast(pa.string())]))
+    ids, message = _dictionary_encode(_combine_chunks(table["message"]))
     return Execution(
         name=name,
         processes=names,
         messages=ids,
         process=numbers[: table.num_rows],
         kind=np.array(
-            _joined(table["kind"]).to_numpy(zero_copy_only=False)
+            _combine_chunks(table["kind"]).to_numpy(zero_copy_only=False)
         ),  # a copy, because kernels need writable arrays
         message=message,
         dest_start=starts,
         dest=numbers[table.num_rows :],
         known=known,
-        time=pc.fill_null(_joined(table["time"]), float("nan")).to_numpy(zero_copy_only=False),
-        file=_joined(table["file"]).to_numpy(zero_copy_only=False),
-        line=_joined(table["line"]).to_numpy(zero_copy_only=False),
+        time=pc.fill_null(_combine_chunks(table["time"]), float("nan")).to_numpy(zero_copy_only=False),
+        file=_combine_chunks(table["file"]).to_numpy(zero_copy_only=False),
+        line=_combine_chunks(table["line"]).to_numpy(zero_copy_only=False),
         text=None if table["text"].null_count == table.num_rows else table["text"],
     )
 
 
-def _joined(column: pa.ChunkedArray) -> pa.Array:
+def _combine_chunks(column: pa.ChunkedArray) -> pa.Array:
     found = column.combine_chunks()
     return pa.concat_arrays(found.chunks) if isinstance(found, pa.ChunkedArray) else found
 
 
-def _numbered(names: pa.Array) -> tuple[pa.Array, Array]:
+def _dictionary_encode(names: pa.Array) -> tuple[pa.Array, Array]:
     """Return the distinct names in order of first occurrence, and each entry's index among them (-1 for null)."""
     encoded = names.dictionary_encode()
     numbers = np.array(pc.fill_null(encoded.indices, -1).to_numpy(zero_copy_only=False), np.int32)

@@ -22,13 +22,13 @@ import pyarrow.compute as pc
 from pyarrow import parquet
 
 from .execution import Array
-from .tables import DELIVER, KINDS, OTHER, SEND
+from .tables import DELIVER, KIND_NAMES, OTHER, SEND
 
-PAUSE = 8.0
+SEND_INTERVAL = 8.0
 """The mean time between two sends of a process. A message is in transit for 0.1 to 1 time units."""
 
 
-Planted = tuple[int, int, int, bool, int]
+PlantedViolation = tuple[int, int, int, bool, int]
 """(early message, late message, process, whether FIFO is violated, event of the early delivery)."""
 
 
@@ -43,17 +43,17 @@ class Traffic(NamedTuple):
     sender: Array
     number: Array
     dests: Array
-    planted: list[Planted]
+    planted: list[PlantedViolation]
 
 
-def traffic(events: int, processes: int, most_dests: int, violations: int, seed: int) -> Traffic:
+def generate_traffic(events: int, processes: int, max_dests: int, violations: int, seed: int) -> Traffic:
     """Generate one execution with about `events` events and at most `violations` planted violations."""
     random = np.random.default_rng(seed)
-    per_message = 1 + (1 + most_dests) / 2 + 0.2
+    per_message = 1 + (1 + max_dests) / 2 + 0.2
     count = max(1, int(events / per_message))
-    sent = np.sort(random.uniform(0, PAUSE * count / processes, count))
+    sent = np.sort(random.uniform(0, SEND_INTERVAL * count / processes, count))
     sender = random.integers(0, processes, count, dtype=np.int32)
-    dests = _dests(random, sender, processes, most_dests)
+    dests = _draw_destinations(random, sender, processes, max_dests)
     delay = random.uniform(0.1, 1.0, processes)
     m, column = np.nonzero(dests >= 0)
     to = dests[m, column]
@@ -64,20 +64,22 @@ def traffic(events: int, processes: int, most_dests: int, violations: int, seed:
     time = np.concatenate([sent, sent[m] + delay[to], random.uniform(0, sent[-1] + 1, others)])
     order = np.argsort(time, kind="stable")
     process, kind, message, time = process[order], kind[order], message[order], time[order]
-    planted = _plant(random, process, kind, message, time, sender, sent, dests, delay, violations)
-    return Traffic(process, kind, message, time, sender, _numbers(sender, processes), dests, planted)
+    planted = _plant_violations(random, process, kind, message, time, sender, sent, dests, delay, violations)
+    return Traffic(process, kind, message, time, sender, _number_by_sender(sender, processes), dests, planted)
 
 
-def _dests(random: np.random.Generator, sender: Array, processes: int, most: int) -> Array:
+def _draw_destinations(random: np.random.Generator, sender: Array, processes: int, max_dests: int) -> Array:
     """Draw 1 to `max_dests` distinct destinations for each message, as non-zero offsets from its sender."""
-    most = min(most, processes - 1)
-    steps = np.sort(random.integers(1, processes - most + 1, (len(sender), most)), axis=1) + np.arange(most)
+    max_dests = min(max_dests, processes - 1)
+    steps = np.sort(random.integers(1, processes - max_dests + 1, (len(sender), max_dests)), axis=1) + np.arange(
+        max_dests
+    )
     dests = (sender[:, None] + steps) % processes
-    wanted = random.integers(1, most + 1, len(sender))
-    return np.where(np.arange(most) < wanted[:, None], dests, -1).astype(np.int32)
+    wanted = random.integers(1, max_dests + 1, len(sender))
+    return np.where(np.arange(max_dests) < wanted[:, None], dests, -1).astype(np.int32)
 
 
-def _numbers(sender: Array, processes: int) -> Array:
+def _number_by_sender(sender: Array, processes: int) -> Array:
     """Number each sender's messages from 1."""
     order = np.argsort(sender, kind="stable")
     starts = np.searchsorted(sender[order], np.arange(processes))
@@ -86,10 +88,10 @@ def _numbers(sender: Array, processes: int) -> Array:
     return numbers
 
 
-def _plant(
+def _plant_violations(
     random: np.random.Generator, process: Array, kind: Array, message: Array, time: Array, sender: Array, sent: Array,
     dests: Array, delay: Array, wanted: int,
-) -> list[Planted]:  # fmt: skip
+) -> list[PlantedViolation]:  # fmt: skip
     """Swap pairs of consecutive deliveries at a process, in place. No message takes part in two swaps."""
     at = np.nonzero(kind == DELIVER)[0]
     at = at[np.argsort(process[at], kind="stable")]
@@ -101,7 +103,7 @@ def _plant(
         sent[first] + delay[sender[second]] < sent[second]
     )
     kinds = [np.nonzero(fits & ok & (sent[first] < sent[second]))[0] for ok in (same, ~same & passed)]
-    planted: list[Planted] = []
+    planted: list[PlantedViolation] = []
     used: set[int] = set()
     for candidates, share in zip(kinds, (wanted // 2, wanted - wanted // 2), strict=True):
         left = share
@@ -119,51 +121,51 @@ def _plant(
     return planted
 
 
-def as_table(made: Traffic, execution: str | None) -> pa.Table:
+def to_table(generated: Traffic, execution: str | None) -> pa.Table:
     """Convert the traffic to an Arrow table with the fields of a log."""
     ids = pc.binary_join_element_wise(
-        pa.array(made.sender).cast(pa.string()), pa.array(made.number).cast(pa.string()), "."
+        pa.array(generated.sender).cast(pa.string()), pa.array(generated.number).cast(pa.string()), "."
     )
-    is_send = made.kind == SEND
-    sizes = np.where(is_send, (made.dests[np.maximum(made.message, 0)] >= 0).sum(axis=1), 0)
+    is_send = generated.kind == SEND
+    sizes = np.where(is_send, (generated.dests[np.maximum(generated.message, 0)] >= 0).sum(axis=1), 0)
     offsets = np.concatenate([[0], np.cumsum(sizes)]).astype(np.int32)
-    rows = made.dests[made.message[is_send]]
+    rows = generated.dests[generated.message[is_send]]
     dests = pa.ListArray.from_arrays(pa.array(offsets), pa.array(rows[rows >= 0]), mask=pa.array(~is_send))
     columns: dict[str, Any] = {
-        "process": pa.array(made.process),
-        "kind": pa.array(KINDS).take(pa.array(made.kind)),
-        "message": ids.take(pa.array(made.message, mask=made.message < 0)),
+        "process": pa.array(generated.process),
+        "kind": pa.array(KIND_NAMES).take(pa.array(generated.kind)),
+        "message": ids.take(pa.array(generated.message, mask=generated.message < 0)),
         "destinations": dests,
-        "time": pa.array(np.round(made.time, 6)),
+        "time": pa.array(np.round(generated.time, 6)),
     }
     if execution is not None:
-        columns["execution"] = pa.repeat(pa.scalar(execution), len(made.process))
+        columns["execution"] = pa.repeat(pa.scalar(execution), len(generated.process))
     return pa.table(columns)
 
 
-def as_lines(table: pa.Table) -> bytes:
+def to_ndjson(table: pa.Table) -> bytes:
     """Convert a result of `to_table` to newline-delimited JSON."""
     text = {name: table[name].cast(pa.string()) for name in ("process", "time")}
     lists = table["destinations"].combine_chunks()
     joined = pc.binary_join(lists.cast(pa.list_(pa.string())), ",")
     parts = [
         '{"process":', text["process"], ',"kind":"', table["kind"], '","time":', text["time"],
-        _optional(',"message":"', table["message"], '"'),
-        _optional(',"destinations":[', joined, "]"),
+        _optional_field(',"message":"', table["message"], '"'),
+        _optional_field(',"destinations":[', joined, "]"),
     ]  # fmt: skip
     if "execution" in table.column_names:
-        parts.append(_optional(',"execution":"', table["execution"], '"'))
+        parts.append(_optional_field(',"execution":"', table["execution"], '"'))
     lines = pc.binary_join_element_wise(*parts, "}\n", "")
     return b"".join(chunk.buffers()[2].to_pybytes() for chunk in pa.chunked_array(lines).chunks if len(chunk))
 
 
-def _optional(before: str, column: Any, after: str) -> Any:
+def _optional_field(before: str, column: Any, after: str) -> Any:
     return pc.fill_null(pc.binary_join_element_wise(before, column, after, ""), "")
 
 
-def write_log(path: Path, made: Traffic, execution: str | None = None, append: bool = False) -> None:
+def write_log(path: Path, generated: Traffic, execution: str | None = None, append: bool = False) -> None:
     """Write the log (Parquet if `path` ends in .parquet, otherwise JSON lines), and its violations beside it."""
-    table = as_table(made, execution)
+    table = to_table(generated, execution)
     lines_before = 0
     if path.suffix == ".parquet":
         parquet.write_table(table, path)
@@ -173,12 +175,14 @@ def write_log(path: Path, made: Traffic, execution: str | None = None, append: b
                 lines_before = sum(block.count(b"\n") for block in iter(lambda: file.read(2**24), b""))
         with path.open("ab" if append else "wb") as file:
             for begin in range(0, table.num_rows, 1_000_000):
-                file.write(as_lines(table.slice(begin, 1_000_000).combine_chunks()))
+                file.write(to_ndjson(table.slice(begin, 1_000_000).combine_chunks()))
     names = (
-        [f"{s}.{k}" for s, k in zip(made.sender.tolist(), made.number.tolist(), strict=True)] if made.planted else []
+        [f"{s}.{k}" for s, k in zip(generated.sender.tolist(), generated.number.tolist(), strict=True)]
+        if generated.planted
+        else []
     )
     with path.with_name(path.name + ".planted").open("a" if append else "w", encoding="utf-8") as file:
-        for early, late, process, fifo, event in made.planted:
+        for early, late, process, fifo, event in generated.planted:
             found = {"early": names[early], "late": names[late], "process": str(process), "fifo": fifo,
                      "line": lines_before + event + 1, "execution": execution}  # fmt: skip
             file.write(json.dumps(found) + "\n")
@@ -198,8 +202,8 @@ def main() -> None:
     if args.file.is_dir():
         parser.error(f"{args.file} is a folder; name a file")
     for number in range(max(1, args.executions)):
-        made = traffic(args.events, args.processes, args.most_dests, args.violations, args.seed + number)
-        write_log(args.file, made, f"run {number}" if args.executions else None, append=number > 0)
+        generated = generate_traffic(args.events, args.processes, args.most_dests, args.violations, args.seed + number)
+        write_log(args.file, generated, f"run {number}" if args.executions else None, append=number > 0)
 
 
 if __name__ == "__main__":

@@ -13,15 +13,15 @@ import numpy as np
 
 from ...engine.compiled import kernel
 from .execution import Array, Execution
-from .pairing import Ordered, Paired
+from .pairing import EventOrder, Pairing
 from .tables import DELIVER, SEND
 
 NEVER = 2**31 - 1
-MOST_BYTES = 2 * 2**30
+MAX_BYTES = 2 * 2**30
 """The memory limit for the vectors of messages in transit."""
 
 
-class Held(NamedTuple):
+class HoldBack(NamedTuple):
     """For each copy, the position at its destination of the last delivery that should have preceded it, or -1 if it was
     not early. `causal` considers all messages; `fifo` only those with the same sender and destination."""
 
@@ -29,36 +29,38 @@ class Held(NamedTuple):
     fifo: Array
 
 
-def held_back(execution: Execution, paired: Paired, order: Ordered, undelivered: bool = False) -> Held | None:
+def find_early_deliveries(
+    execution: Execution, paired: Pairing, order: EventOrder, undelivered: bool = False
+) -> HoldBack | None:
     """Check every delivered copy. With `undelivered`, find instead those that overtook a copy never delivered
     (`NEVER`).
 
     Return None if the vectors of the messages in transit would need more than `MAX_BYTES`.
     """
     p, n = paired, len(execution.processes)
-    most = max(64, MOST_BYTES // (4 * n))
+    max_slots = max(64, MAX_BYTES // (4 * n))
     latest, channel = np.full((n, n), -1, np.int32), np.full((n, n), -1, np.int32)
-    held = Held(np.full(len(p.to), -1, np.int32), np.full(len(p.to), -1, np.int32))
+    held = HoldBack(np.full(len(p.to), -1, np.int32), np.full(len(p.to), -1, np.int32))
     slot, left = np.full(len(p.copy_start), -1, np.int32), p.deliveries.copy()
     carried, free, top = np.zeros((64, n), np.int32), np.arange(64, dtype=np.int32), np.array([64])
     begin = 0
     while True:
-        begin = _hold(
-            begin, order.events, order.place, execution.process, execution.message, p.role, p.position, p.copy_start,
+        begin = _scan_events(
+            begin, order.events, order.rank, execution.process, execution.message, p.role, p.position, p.copy_start,
             p.copy_end, p.to, p.delivered, undelivered, latest, channel, held, slot, left, carried, free, top,
         )  # fmt: skip
         if begin == len(order.events):
             return held
         size = len(carried)
-        if size >= most:
+        if size >= max_slots:
             return None
         carried = np.concatenate([carried, np.zeros_like(carried)])
         free, top = np.arange(size, 3 * size, dtype=np.int32), np.array([size])
 
 
 @kernel
-def _hold(  # type: ignore[no-untyped-def]
-    begin, order, place, process, message, role, position, copy_start, copy_end, to, delivered, undelivered, latest,
+def _scan_events(  # type: ignore[no-untyped-def]
+    begin, order, rank, process, message, role, position, copy_start, copy_end, to, delivered, undelivered, latest,
     channel, held, slot, left, carried, free, top,
 ):  # fmt: skip
     """Process events from index `begin` until the end, or until no vector slot is free; return the index reached."""
@@ -70,7 +72,7 @@ def _hold(  # type: ignore[no-untyped-def]
             if left[m] > 0 and top[0] == 0:
                 return i
             for c in range(copy_start[m], copy_end[m]):
-                if delivered[c] >= 0 and place[delivered[c]] >= 0:
+                if delivered[c] >= 0 and rank[delivered[c]] >= 0:
                     d, here = to[c], position[delivered[c]]
                     if latest[p, d] > here:
                         held.causal[c] = latest[p, d]

@@ -10,44 +10,44 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from .execution import Array, Execution, from_table
-from .tables import OTHER, SEND, short
+from .execution import Array, Execution, execution_from_table
+from .tables import OTHER, SEND, shorten
 
-EVERYBODY = ("*", "all", "everyone", "everybody", "broadcast", "others")
-MOST_COMPARED = 1_000_000
+BROADCAST_NAMES = ("*", "all", "everyone", "everybody", "broadcast", "others")
+MAX_NAME_COMPARISONS = 1_000_000
 """The most (destination, process) pairs whose names are compared."""
 
 
-def execution_of(name: str, table: pa.Table, notes: list[str]) -> Execution:
+def build_execution(name: str, table: pa.Table, notes: list[str]) -> Execution:
     """Build an execution from `EVENTS` rows with message ids. Append a note for each reinterpretation of the ids."""
-    table = _with_channels(_with_processes(table, notes))
-    execution = from_table(name, table)
+    table = _prefix_ids_with_channels(_resolve_destinations(table, notes))
+    execution = execution_from_table(name, table)
     if np.bincount(execution.message[execution.kind == SEND]).max(initial=0) > 1:
-        execution = _by_sender(execution, table["sender"], notes)
-        execution = _merged(_by_destination(execution, notes), notes)
+        execution = _split_ids_by_sender(execution, table["sender"], notes)
+        execution = _merge_multicast_lines(_split_ids_by_destination(execution, notes), notes)
     if table["name"].null_count < table.num_rows:
         rows = np.flatnonzero(np.asarray(pc.is_valid(table["name"])))
         named = table["name"].take(rows).combine_chunks()
-        place = pc.index_in(
+        indices = pc.index_in(
             pa.array(np.arange(len(execution.messages), dtype=np.int32)), pa.array(execution.message[rows])
         )
-        execution = replace(execution, messages=pc.coalesce(named.take(place), execution.messages))
+        execution = replace(execution, messages=pc.coalesce(named.take(indices), execution.messages))
     return execution
 
 
-def with_column(table: pa.Table, name: str, column: pa.Array | pa.ChunkedArray) -> pa.Table:
+def replace_column(table: pa.Table, name: str, column: pa.Array | pa.ChunkedArray) -> pa.Table:
     """Return the table with new values in column `name`."""
     return table.set_column(table.schema.get_field_index(name), table.schema.field(name), column)
 
 
-def meant_by(name: str, processes: Collection[str]) -> list[str] | None:
+def resolve_process_name(name: str, processes: Collection[str]) -> list[str] | None:
     """Return the processes that a destination or sender name refers to, or None if it means all processes.
 
     "b c" means b and c. "Billing" means the container shop-billing-1 if no other process name contains that word.
     """
     if name in processes:
         return [name]
-    if name.lower() in EVERYBODY:
+    if name.lower() in BROADCAST_NAMES:
         return None
     if name.split() and all(part in processes for part in name.split()):
         return name.split()
@@ -57,28 +57,28 @@ def meant_by(name: str, processes: Collection[str]) -> list[str] | None:
     return found if len(found) == 1 else [name]
 
 
-def _with_processes(table: pa.Table, notes: list[str]) -> pa.Table:
+def _resolve_destinations(table: pa.Table, notes: list[str]) -> pa.Table:
     """Return the table with each destination replaced by the processes that it refers to."""
     processes = set(pc.unique(table["process"]).to_pylist())
     named = pc.unique(pc.list_flatten(table["destinations"])).to_pylist()
-    strange = [name for name in named if name not in processes][: MOST_COMPARED // len(processes)]
-    meant = {name: found for name in strange if (found := meant_by(name, processes)) != [name]}
+    unmatched = [name for name in named if name not in processes][: MAX_NAME_COMPARISONS // len(processes)]
+    meant = {name: found for name in unmatched if (found := resolve_process_name(name, processes)) != [name]}
     if not meant:
         return table
-    taken = [f"{short(name)} for {short(to[0])}" for name, to in meant.items() if to and len(to) == 1]
+    taken = [f"{shorten(name)} for {shorten(to[0])}" for name, to in meant.items() if to and len(to) == 1]
     if taken:
         notes.append(f"destinations were matched with processes by their names: {', '.join(taken[:5])}")
 
-    def translated(names: list[str] | None) -> list[str] | None:
+    def resolve(names: list[str] | None) -> list[str] | None:
         found = [meant.get(name, [name]) for name in names or ()]
         return None if names is None or None in found else [process for some in found for process in some or ()]
 
     column = table["destinations"]
-    chunks = [pa.array(map(translated, chunk.to_pylist()), column.type) for chunk in column.chunks]
-    return with_column(table, "destinations", pa.chunked_array(chunks))
+    chunks = [pa.array(map(resolve, chunk.to_pylist()), column.type) for chunk in column.chunks]
+    return replace_column(table, "destinations", pa.chunked_array(chunks))
 
 
-def _with_channels(table: pa.Table) -> pa.Table:
+def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
     """Prefix ids with their topic ("orders 17"), unless the ids are unique and receivers name topics differently."""
     if table["channel"].null_count == table.num_rows:
         return table
@@ -87,15 +87,17 @@ def _with_channels(table: pa.Table) -> pa.Table:
     paired = [pc.sum(pc.is_in(ids, pc.unique(ids.filter(is_send)))).as_py() for ids in (bare, full)]
     distinct = [pc.count_distinct(ids.filter(is_send)).as_py() for ids in (bare, full)]
     are_numbers = pc.all(pc.utf8_is_digit(bare)).as_py() and paired[1] > pc.sum(is_send).as_py()
-    is_better = paired[1] == paired[0] or ((distinct[1] > distinct[0] or are_numbers) and _all_have(table, "channel"))
-    return with_column(table, "message", full) if is_better else table
+    is_better = paired[1] == paired[0] or (
+        (distinct[1] > distinct[0] or are_numbers) and _all_messages_have(table, "channel")
+    )
+    return replace_column(table, "message", full) if is_better else table
 
 
-def _all_have(table: pa.Table, name: str) -> bool:
+def _all_messages_have(table: pa.Table, name: str) -> bool:
     return not table[name].filter(pc.is_valid(table["message"])).null_count
 
 
-def _qualified(execution: Execution, form: str, process: Array) -> Execution:
+def _qualify_ids(execution: Execution, form: str, process: Array) -> Execution:
     """Add each event's entry of `process` (unless -1) to its id: "a#1" if `form` is "from", otherwise "1 to b"."""
     ids = execution.messages.take(pa.array(execution.message, mask=execution.message < 0))
     names = execution.processes.take(pa.array(process, mask=process < 0))
@@ -106,26 +108,29 @@ def _qualified(execution: Execution, form: str, process: Array) -> Execution:
     )
 
 
-def _by_sender(e: Execution, senders: pa.ChunkedArray, notes: list[str]) -> Execution:
+def _split_ids_by_sender(e: Execution, senders: pa.ChunkedArray, notes: list[str]) -> Execution:
     """If several processes send the same id, tell the messages apart by the sender that each receipt names."""
     is_send = e.kind == SEND
     one_sender = np.full(len(e.messages), -1, np.int32)
     one_sender[e.message[is_send]] = e.process[is_send]
     is_shared = np.isin(e.message, e.message[is_send & (one_sender[e.message] != e.process)])
     distinct = pc.unique(senders)
-    if not is_shared.any() or len(distinct) * len(e.processes) > 20 * MOST_COMPARED:
+    if not is_shared.any() or len(distinct) * len(e.processes) > 20 * MAX_NAME_COMPARISONS:
         return e
     numbers = {name: number for number, name in enumerate(e.processes.to_pylist())}
-    known = [numbers.get((meant_by(name, numbers) or [""])[0], -1) if name else -1 for name in distinct.to_pylist()]
+    known = [
+        numbers.get((resolve_process_name(name, numbers) or [""])[0], -1) if name else -1
+        for name in distinct.to_pylist()
+    ]
     sender = np.where(is_send, e.process, np.array(known)[np.asarray(pc.index_in(senders, distinct))])
     if (sender[~is_send] < 0).all():
         return e
     notes.append("ids are unique only for each sender, so a message is called SENDER#ID")
     is_unsaid = np.asarray(pc.is_null(senders)) & ~is_shared
-    return _qualified(e, "from", np.where(is_unsaid, one_sender[e.message], sender))
+    return _qualify_ids(e, "from", np.where(is_unsaid, one_sender[e.message], sender))
 
 
-def _by_destination(e: Execution, notes: list[str]) -> Execution:
+def _split_ids_by_destination(e: Execution, notes: list[str]) -> Execution:
     """If a sender numbers its messages per destination, treat one number to two destinations as two messages.
 
     The evidence for this is a number that recurs for another destination after the sender has sent other numbers.
@@ -141,10 +146,10 @@ def _by_destination(e: Execution, notes: list[str]) -> Execution:
     if 1 + np.count_nonzero(np.diff(in_turn)) == len(np.unique(in_turn)) or len(np.unique(copies)) < len(sends):
         return e
     notes.append("senders number their messages for each destination apart, so each line is a send of its own")
-    return _qualified(e, "to", to)
+    return _qualify_ids(e, "to", to)
 
 
-def _merged(e: Execution, notes: list[str]) -> Execution:
+def _merge_multicast_lines(e: Execution, notes: list[str]) -> Execution:
     """Merge the lines in which one process sends the same id to several destinations into a single send."""
     sends = np.flatnonzero(e.kind == SEND)
     _, places, inverse = np.unique(e.message[sends], return_index=True, return_inverse=True)

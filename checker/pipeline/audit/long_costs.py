@@ -13,35 +13,35 @@ import numpy as np
 
 from ...errors import PrecedeError
 from .execution import Execution
-from .pairing import Ordered, Paired
+from .pairing import EventOrder, Pairing
 
-MOST_PROCESSES = 256
-MOST_CELLS = 5_000_000_000
+MAX_KERNEL_PROCESSES = 256
+MAX_KERNEL_WORK = 5_000_000_000
 """The limit on copies times processes squared, which determines the running time of the kernels."""
 THREADS = 2
 """Threads run in parallel here, because the kernels release the GIL."""
-MOST_IN_TRANSIT = 100_000_000
+MAX_KERNEL_CELLS = 100_000_000
 """The limit on messages in transit times processes squared, which determines the kernels' memory."""
 
 
-def long_costs(
-    execution: Execution, paired: Paired, order: Ordered, algorithms: tuple[str, ...]
+def compute_costs_compiled(
+    execution: Execution, paired: Pairing, order: EventOrder, algorithms: tuple[str, ...]
 ) -> dict[str, Any] | None:
     """Like `compute_costs`, with the compiled algorithms. Return None if the execution is too large even for them."""
     n = len(execution.processes)
-    if n > MOST_PROCESSES:
+    if n > MAX_KERNEL_PROCESSES:
         return None
     from ..study.kernels import most_in_transit
 
-    schedule, is_real = _schedule(execution, paired, order)
-    if len(schedule.dest) * n * n > MOST_CELLS or most_in_transit(schedule) * n * n > MOST_IN_TRANSIT:
+    schedule, is_delivered = _build_schedule(execution, paired, order)
+    if len(schedule.dest) * n * n > MAX_KERNEL_WORK or most_in_transit(schedule) * n * n > MAX_KERNEL_CELLS:
         return None
     with ThreadPoolExecutor(THREADS) as threads:
-        found = threads.map(lambda name: _cost(name, schedule, is_real), algorithms)
+        found = threads.map(lambda name: _kernel_cost(name, schedule, is_delivered), algorithms)
         return dict(zip(algorithms, found, strict=True))
 
 
-def _cost(name: str, schedule: Any, is_real: Any) -> dict[str, Any] | None:
+def _kernel_cost(name: str, schedule: Any, is_delivered: Any) -> dict[str, Any] | None:
     """Return the costs of one compiled algorithm, or None if its simulation fails."""
     from ..study.kernels import simulate
 
@@ -58,22 +58,22 @@ def _cost(name: str, schedule: Any, is_real: Any) -> dict[str, Any] | None:
         "bytes_total": int(sizes.sum()),
         "bytes_mean": float(sizes.mean()) if len(sizes) else 0.0,
         "bytes_most": int(sizes.max(initial=0)),
-        "held": int(outcome.buffered[is_real].sum()),
+        "held": int(outcome.buffered[is_delivered].sum()),
     }
 
 
-def _schedule(execution: Execution, paired: Paired, order: Ordered) -> tuple[Any, Any]:
+def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) -> tuple[Any, Any]:
     """Return the log as a simulation schedule, with event ranks as times, and a mask of the copies it delivers."""
     from ..study.workload import Schedule
 
     n = len(execution.processes)
-    p, place = paired, order.place
-    sent = np.where(p.send >= 0, place[np.maximum(p.send, 0)], -1)
+    p, rank = paired, order.rank
+    sent = np.where(p.send >= 0, rank[np.maximum(p.send, 0)], -1)
     sender = execution.process[np.maximum(p.send, 0)]
-    used = np.arange(len(p.to)) < p.copy_end[p.of]
-    copies = np.nonzero(used & (sent[p.of] >= 0) & (p.to != sender[p.of]))[0]
-    copies = copies[np.lexsort((p.to[copies], sent[p.of[copies]]))]
-    messages, first = np.unique(sent[p.of[copies]], return_index=True)
+    used = np.arange(len(p.to)) < p.copy_end[p.message_of]
+    copies = np.nonzero(used & (sent[p.message_of] >= 0) & (p.to != sender[p.message_of]))[0]
+    copies = copies[np.lexsort((p.to[copies], sent[p.message_of[copies]]))]
+    messages, first = np.unique(sent[p.message_of[copies]], return_index=True)
     events = order.events[messages]
     senders = execution.process[events].astype(np.int32)
     numbers = np.empty(len(events), np.int32)
@@ -84,9 +84,9 @@ def _schedule(execution: Execution, paired: Paired, order: Ordered) -> tuple[Any
     message = np.repeat(np.arange(len(messages)), np.diff(first)).astype(np.int32)
     dest = p.to[copies].astype(np.int32)
     delivered = p.delivered[copies]
-    arrival = np.where(delivered >= 0, place[np.maximum(delivered, 0)], -1)
-    is_real = arrival >= 0
-    arrived = np.where(is_real, arrival, execution.events + np.arange(len(copies))).astype(np.float64)
+    arrival = np.where(delivered >= 0, rank[np.maximum(delivered, 0)], -1)
+    is_delivered = arrival >= 0
+    arrived = np.where(is_delivered, arrival, execution.events + np.arange(len(copies))).astype(np.float64)
     mask = np.zeros((len(messages), (n + 63) // 64), np.uint64)
     np.bitwise_or.at(mask, (message, dest >> 6), np.uint64(1) << (dest & 63).astype(np.uint64))
     what = np.concatenate([np.arange(len(messages)), ~np.arange(len(copies))])
@@ -110,4 +110,4 @@ def _schedule(execution: Execution, paired: Paired, order: Ordered) -> tuple[Any
         mean=1.0,
         processes=n,
     )
-    return schedule, is_real
+    return schedule, is_delivered

@@ -14,10 +14,10 @@ from itertools import takewhile
 from typing import NamedTuple
 
 from ...errors import EnvironmentProblem
-from .identities import EVERYBODY, meant_by
-from .tables import SEND, short
+from .identities import BROADCAST_NAMES, resolve_process_name
+from .tables import SEND, shorten
 
-MOST_PROCESSES = 256
+MAX_PROCESSES = 256
 
 
 class Event(NamedTuple):
@@ -36,7 +36,7 @@ class Event(NamedTuple):
         """The message id for display: with its topic, or with its sender if the id is a bare number."""
         sender = self.process if self.kind == SEND else self.sender
         name = f"{sender}#{self.message}" if sender and self.message.isdigit() else self.message
-        return short(f"{self.channel} {self.message}" if self.channel else name)
+        return shorten(f"{self.channel} {self.message}" if self.channel else name)
 
 
 class Finding(NamedTuple):
@@ -48,7 +48,7 @@ class Finding(NamedTuple):
 
 
 @dataclass(eq=False, slots=True)
-class _Sent:
+class _SentMessage:
     event: Event
     number: int
     past: array[int]
@@ -63,7 +63,7 @@ class _Process:
     addressed_as: set[str]
     waiting: deque[Event] = field(default_factory=deque)
     """The process's unchecked events, starting at a delivery whose send has not been read yet."""
-    newest: dict[int, tuple[_Sent, int]] = field(default_factory=dict)
+    newest: dict[int, tuple[_SentMessage, int]] = field(default_factory=dict)
     """For each sender, the delivered message whose past has most of that sender's sends, and the delivery's line."""
 
 
@@ -74,27 +74,27 @@ class Monitor:
         self.window, self.verb = window, verb
         self.deliveries = self.waiting = 0
         self.processes: dict[str, _Process] = {}
-        self.recent: deque[_Sent] = deque()
-        self.by_id: dict[str, list[_Sent]] = {}
-        self.due: dict[str, dict[int, OrderedDict[_Sent, None]]] = {}
+        self.recent: deque[_SentMessage] = deque()
+        self.by_id: dict[str, list[_SentMessage]] = {}
+        self.undelivered: dict[str, dict[int, OrderedDict[_SentMessage, None]]] = {}
         """The undelivered messages by destination and sender, oldest first."""
 
-    def take(self, event: Event) -> Iterator[Finding]:
+    def observe(self, event: Event) -> Iterator[Finding]:
         """Check the next event of its process and yield findings. Raises EnvironmentProblem beyond `MAX_PROCESSES`."""
         if event.process not in self.processes:
-            if len(self.processes) == MOST_PROCESSES:
-                raise EnvironmentProblem(f"line {event.line:,}: --follow judges at most {MOST_PROCESSES} processes")
+            if len(self.processes) == MAX_PROCESSES:
+                raise EnvironmentProblem(f"line {event.line:,}: --follow judges at most {MAX_PROCESSES} processes")
             for other in self.processes.values():
                 other.past.append(0)
             count = len(self.processes)
             self.processes[event.process] = _Process(count, array("q", [0] * (count + 1)), {event.process})
         self.processes[event.process].waiting.append(event)
         self.waiting += 1
-        yield from self._advance([self.processes[event.process]])
+        yield from self._check_waiting_events([self.processes[event.process]])
         if self.waiting > self.window:
-            yield from self.give_up(min(p.waiting[0].line for p in self.processes.values() if p.waiting))
+            yield from self.stop_waiting(min(p.waiting[0].line for p in self.processes.values() if p.waiting))
 
-    def give_up(self, line: int) -> Iterator[Finding]:
+    def stop_waiting(self, line: int) -> Iterator[Finding]:
         """Report and drop the deliveries up to `line` that still wait for their sends."""
         while self.waiting:
             process = min((p for p in self.processes.values() if p.waiting), key=lambda p: p.waiting[0].line)
@@ -103,12 +103,12 @@ class Monitor:
             event = process.waiting.popleft()
             self.waiting -= 1
             yield Finding(False, event.line, f"{event.name} is {self.verb}, but its send is missing or beyond --window")
-            yield from self._advance([process])
+            yield from self._check_waiting_events([process])
 
-    def _advance(self, processes: list[_Process]) -> Iterator[Finding]:
+    def _check_waiting_events(self, processes: list[_Process]) -> Iterator[Finding]:
         while processes:
             process = processes.pop()
-            while process.waiting and (process.waiting[0].kind == SEND or self._sends_of(process.waiting[0])):
+            while process.waiting and (process.waiting[0].kind == SEND or self._matching_sends(process.waiting[0])):
                 event = process.waiting.popleft()
                 self.waiting -= 1
                 yield from self._send(process, event) if event.kind == SEND else self._deliver(process, event)
@@ -117,22 +117,24 @@ class Monitor:
                         p for p in self.processes.values() if p.waiting and p.waiting[0].message == event.message
                     ]
 
-    def _sends_of(self, event: Event) -> list[_Sent]:
+    def _matching_sends(self, event: Event) -> list[_SentMessage]:
         """Return the sends that a delivery may belong to."""
         found = self.by_id.get(event.message, [])
         if event.channel and (len(found) > 1 or event.message.isdigit()):
             found = [sent for sent in found if sent.event.channel in (event.channel, None)]
         if event.sender and (len(found) > 1 or event.message.isdigit()):
-            found = [sent for sent in found if [sent.event.process] == meant_by(event.sender, self.processes)]
-        return [sent for sent in found if not sent.dests or self._address(sent, event.process)]
+            found = [
+                sent for sent in found if [sent.event.process] == resolve_process_name(event.sender, self.processes)
+            ]
+        return [sent for sent in found if not sent.dests or self._destination_name(sent, event.process)]
 
-    def _address(self, sent: _Sent, process: str) -> str | None:
+    def _destination_name(self, sent: _SentMessage, process: str) -> str | None:
         if process in sent.dests:
             return process
-        return next((name for name in sent.dests if meant_by(name, self.processes) == [process]), None)
+        return next((name for name in sent.dests if resolve_process_name(name, self.processes) == [process]), None)
 
     def _send(self, process: _Process, event: Event) -> Iterator[Finding]:
-        dests = [name for name in dict.fromkeys(event.destinations or ()) if name.lower() not in EVERYBODY]
+        dests = [name for name in dict.fromkeys(event.destinations or ()) if name.lower() not in BROADCAST_NAMES]
         same = [
             s
             for s in self.by_id.get(event.message, ())
@@ -145,13 +147,13 @@ class Monitor:
         if same and (same[-1].number == process.past[process.index] or not event.message.isdigit()):
             sent = same[-1]  # a further line of the same send
         else:
-            sent = _Sent(event, process.past[process.index] + 1, process.past[:])
+            sent = _SentMessage(event, process.past[process.index] + 1, process.past[:])
             process.past[process.index] += 1
             self.by_id.setdefault(event.message, []).append(sent)
             self.recent.append(sent)
         sent.dests += dests
         for name in dests:
-            due = self.due.setdefault(name, {}).setdefault(process.index, OrderedDict())
+            due = self.undelivered.setdefault(name, {}).setdefault(process.index, OrderedDict())
             newer = list(takewhile(lambda other: other.number > sent.number, reversed(due)))
             due[sent] = None
             for other in reversed(newer):
@@ -159,27 +161,29 @@ class Monitor:
         if len(self.recent) > self.window:
             yield from self._forget(self.recent.popleft())
 
-    def _forget(self, sent: _Sent) -> Iterator[Finding]:
+    def _forget(self, sent: _SentMessage) -> Iterator[Finding]:
         self.by_id[sent.event.message].remove(sent)
         if not self.by_id[sent.event.message]:
             del self.by_id[sent.event.message]
-        if left := [name for name in sent.dests if self._settle(sent, name)]:
-            yield Finding(False, sent.event.line, f"{sent.event.name} has not reached {short(left[0])} within --window")
+        if left := [name for name in sent.dests if self._remove_undelivered(sent, name)]:
+            yield Finding(
+                False, sent.event.line, f"{sent.event.name} has not reached {shorten(left[0])} within --window"
+            )
 
-    def _settle(self, sent: _Sent, name: str) -> bool:
+    def _remove_undelivered(self, sent: _SentMessage, name: str) -> bool:
         """Remove a message from the undelivered messages of destination `name`; return whether it was among them."""
-        sender, lists = self.processes[sent.event.process].index, self.due.get(name, {})
+        sender, lists = self.processes[sent.event.process].index, self.undelivered.get(name, {})
         if sent not in lists.get(sender, ()):
             return False
         del lists[sender][sent]
         if not lists[sender]:
             del lists[sender]
         if not lists:
-            del self.due[name]
+            del self.undelivered[name]
         return True
 
     def _deliver(self, process: _Process, event: Event) -> Iterator[Finding]:
-        found = [sent for sent in self._sends_of(event) if event.process not in sent.delivered]
+        found = [sent for sent in self._matching_sends(event) if event.process not in sent.delivered]
         if len(found) != 1:
             why = "was sent by several processes; name the sender's field" if found else f"is {self.verb} again"
             yield Finding(False, event.line, f"{event.name} {why}")
@@ -188,16 +192,18 @@ class Monitor:
         sender = self.processes[sent.event.process].index
         sent.delivered.append(event.process)
         self.deliveries += 1
-        if address := self._address(sent, event.process):
+        if address := self._destination_name(sent, event.process):
             process.addressed_as.add(address)
-            self._settle(sent, address)
-        oldest = ((q, next(iter(due))) for name in process.addressed_as for q, due in self.due.get(name, {}).items())
+            self._remove_undelivered(sent, address)
+        oldest = (
+            (q, next(iter(due))) for name in process.addressed_as for q, due in self.undelivered.get(name, {}).items()
+        )
         late = next((old for q, old in oldest if q < len(sent.past) and old.number <= sent.past[q]), None)
         if late:
-            yield self._violation(sent, late, event.process, event.line)
+            yield self._describe_violation(sent, late, event.process, event.line)
         early, line = process.newest.get(sender, (None, 0))
         if early and line and early.past[sender] >= sent.number:
-            yield self._violation(early, sent, event.process, line)
+            yield self._describe_violation(early, sent, event.process, line)
             process.newest = {q: (one, 0 if one is early else at) for q, (one, at) in process.newest.items()}
         for q, count in enumerate(sent.past):
             if count > process.past[q]:
@@ -206,10 +212,10 @@ class Monitor:
                 process.newest[q] = sent, 0 if late else event.line  # 0: this delivery has been reported
         process.past[sender] = max(process.past[sender], sent.number)
 
-    def _violation(self, early: _Sent, late: _Sent, at: str, line: int) -> Finding:
+    def _describe_violation(self, early: _SentMessage, late: _SentMessage, at: str, line: int) -> Finding:
         first, second = late.event, early.event
-        why = f"which {short(first.process)} had sent first"
+        why = f"which {shorten(first.process)} had sent first"
         if first.process != second.process:
-            why = f"which was in the causal past of {short(second.process)} when it sent {second.name}"
-        text = f"{second.name} was {self.verb} at {short(at)} before {first.name}, {why}"
+            why = f"which was in the causal past of {shorten(second.process)} when it sent {second.name}"
+        text = f"{second.name} was {self.verb} at {shorten(at)} before {first.name}, {why}"
         return Finding(True, line, f"{text} (sent in lines {first.line:,} and {second.line:,})")

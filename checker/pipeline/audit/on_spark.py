@@ -21,24 +21,24 @@ from pyarrow import parquet
 
 from ...errors import EnvironmentProblem
 from ...version import TOOL
-from ..places import SHARED, Place, entries, remove, source_of
+from ..places import SHARED_FOLDER_HINT, StoragePath, arrow_source, list_entries, remove
 from ..session import spark_session
-from ..workers import check_version, in_one_line, warning_without_workers
-from .accounts import COLUMNS, Survey
-from .auditing import LONG, Wanted, audit
+from ..workers import check_version, summarise_spark_error, warn_if_no_workers
+from .accounts import STATS_COLUMNS, LogSurvey
+from .auditing import LONG_LOG_EVENTS, AuditOptions, audit
 from .readers.detection import NDJSON
-from .sources import Log, Reading, nothing_read, read_usable
-from .splits import Split, count_lines, number_lines, pack, read_split, split_log
-from .store import READING
-from .tables import EVENTS, PARTS, PASSED
+from .sources import Log, ReadOptions, no_logs_error, read_log_or_skip
+from .splits import Split, count_lines, group_by_size, number_lines, read_split, split_log
+from .store import SCRATCH_PREFIX
+from .tables import EVENTS, IGNORED, PARTS
 
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
 
 LARGEST = 2_000_000
-BATCH_EVENTS = 8_000_000
+MAX_BATCH_EVENTS = 8_000_000
 BATCH = 5000
-SETTINGS = {
+SPARK_SETTINGS = {
     "spark.sql.execution.arrow.maxRecordsPerBatch": "100000",
     "spark.sql.shuffle.partitions": "16",
     "spark.sql.adaptive.enabled": "true",
@@ -46,13 +46,13 @@ SETTINGS = {
 }
 
 
-def audited_by_spark(
-    survey: Survey,
-    wanted: Wanted,
+def audit_on_spark(
+    survey: LogSurvey,
+    options: AuditOptions,
     done: set[str],
     master: str | None,
     memory: int,
-    scratch: Place | None,
+    scratch: StoragePath | None,
     progress: Callable[[str], None],
     host: SparkSession | None = None,
 ) -> Iterator[list[dict[str, Any]]]:
@@ -64,85 +64,88 @@ def audited_by_spark(
 
     progress("starting Spark")
     with tempfile.TemporaryDirectory(prefix="precede-") as temporary:
-        folder = (scratch or Path(temporary)).absolute() / f"{READING}{uuid.uuid4().hex}"
+        folder = (scratch or Path(temporary)).absolute() / f"{SCRATCH_PREFIX}{uuid.uuid4().hex}"
         try:
             with (
-                spark_session("audit", master, memory, SETTINGS, host) as spark,
-                warning_without_workers(spark.sparkContext),
+                spark_session("audit", master, memory, SPARK_SETTINGS, host) as spark,
+                warn_if_no_workers(spark.sparkContext),
             ):
                 try:
-                    yield from _audited(spark, survey, wanted, done, folder, progress)
+                    yield from _audit_in_session(spark, survey, options, done, folder, progress)
                 except (PySparkException, Py4JError) as error:
-                    raise EnvironmentProblem(in_one_line(error)) from None
+                    raise EnvironmentProblem(summarise_spark_error(error)) from None
         finally:
             with suppress(OSError):
                 remove(folder)
 
 
-def _stored(events: DataFrame, folder: Place) -> list[Place]:
+def _write_events(events: DataFrame, folder: StoragePath) -> list[StoragePath]:
     """Have the workers write the events, and return the files. Raises EnvironmentProblem if any event is missing."""
     from pyspark.sql import Observation
     from pyspark.sql import functions as F
 
-    told = Observation()
-    events.observe(told, F.count("*").alias("events")).write.parquet(_uri(folder))
-    files = entries(folder, "[!._]*.parquet")
-    written, arrived = told.get["events"], sum(parquet.read_metadata(source_of(file)).num_rows for file in files)
+    observation = Observation()
+    events.observe(observation, F.count("*").alias("events")).write.parquet(_to_uri(folder))
+    files = list_entries(folder, "[!._]*.parquet")
+    written, arrived = (
+        observation.get["events"],
+        sum(parquet.read_metadata(arrow_source(file)).num_rows for file in files),
+    )
     if written != arrived:
         raise EnvironmentProblem(
-            f"{folder.parent}: of the {written:,} events that Spark's workers wrote, {arrived:,} are there: {SHARED} "
+            f"{folder.parent}: of the {written:,} events that Spark's workers wrote, {arrived:,} are there: {SHARED_FOLDER_HINT} "
             "(--out names it)"
         )
     return files
 
 
-def _read(files: list[Place], columns: list[str]) -> Iterator[pa.RecordBatch]:
+def _read_batches(files: list[StoragePath], columns: list[str]) -> Iterator[pa.RecordBatch]:
     for file in files:
-        with parquet.ParquetFile(source_of(file)) as opened:
+        with parquet.ParquetFile(arrow_source(file)) as opened:
             yield from opened.iter_batches(columns=columns)
 
 
-def _audited(
+def _audit_in_session(
     spark: SparkSession,
-    survey: Survey,
-    wanted: Wanted,
+    survey: LogSurvey,
+    options: AuditOptions,
     done: set[str],
-    folder: Place,
+    folder: StoragePath,
     progress: Callable[[str], None],
 ) -> Iterator[list[dict[str, Any]]]:
     progress("Spark reads the logs")
-    stored = _stored(_all_events(spark, survey.logs, survey.reading), folder)
-    wanted = wanted._replace(doubted=survey.count(_read(stored, COLUMNS)))
+    stored = _write_events(_read_all_events(spark, survey.logs, survey.options), folder)
+    options = options._replace(partly_read=survey.count(_read_batches(stored, STATS_COLUMNS)))
     reader = spark.read.option("__globPaths__", "false")  # --out may have brackets and colons in its name
-    events = reader.parquet(_uri(folder)).where(f"kind != {PASSED}")
+    events = reader.parquet(_to_uri(folder)).where(f"kind != {IGNORED}")
     if survey.joined:
         events = events.replace(list(survey.joined), list(survey.joined.values()), ["execution"])
     counts = [(row["execution"], row["count"]) for row in events.groupBy("execution").count().collect()]
     left = sorted((name, count) for name, count in counts if name not in done)
     finished = len(counts) - len(left)
-    wanted = wanted._replace(long=sum(count for _, count in counts) > LONG)
-    for names in _batches(left):
+    options = options._replace(is_long=sum(count for _, count in counts) > LONG_LOG_EVENTS)
+    for names in _batch_executions(left):
         progress(f"{finished:,} of {len(counts):,} executions")
-        yield _small(spark, events, names, wanted)
+        yield _audit_in_workers(spark, events, names, options)
         finished += len(names)
     for name, count in left:
         if count > LARGEST:
             progress(f"{finished:,} of {len(counts):,} executions, now one of {count:,} events")
             parts = [name, *(old for old, new in survey.joined.items() if new == name)]
-            batches = _read(stored, EVENTS.names)
+            batches = _read_batches(stored, EVENTS.names)
             table = pa.Table.from_batches(b.filter(pc.is_in(b["execution"], pa.array(parts))) for b in batches)
-            yield [audit(name, _sorted(table), wanted)]
+            yield [audit(name, _sort_events(table), options)]
             finished += 1
 
 
-def _batches(left: Sequence[tuple[str, int]]) -> Iterator[list[str]]:
+def _batch_executions(left: Sequence[tuple[str, int]]) -> Iterator[list[str]]:
     """Group the executions that fit in a worker into batches, each of which is audited and stored as a unit."""
     names: list[str] = []
     events = 0
     for name, count in left:
         if count > LARGEST:
             continue
-        if names and (events + count > BATCH_EVENTS or len(names) >= BATCH):
+        if names and (events + count > MAX_BATCH_EVENTS or len(names) >= BATCH):
             yield names
             names, events = [], 0
         names.append(name)
@@ -151,7 +154,9 @@ def _batches(left: Sequence[tuple[str, int]]) -> Iterator[list[str]]:
         yield names
 
 
-def _small(spark: SparkSession, events: DataFrame, names: list[str], wanted: Wanted) -> list[dict[str, Any]]:
+def _audit_in_workers(
+    spark: SparkSession, events: DataFrame, names: list[str], options: AuditOptions
+) -> list[dict[str, Any]]:
     from pyspark.sql.pandas.types import from_arrow_schema
 
     chosen = spark.createDataFrame(pa.table({"execution": pa.array(names, pa.string())}))
@@ -159,30 +164,30 @@ def _small(spark: SparkSession, events: DataFrame, names: list[str], wanted: Wan
 
     def audit_group(group: pa.Table) -> pa.Table:
         check_version(TOOL)  # Spark sends the driver's value with this function
-        table = _sorted(group)
-        return pa.Table.from_pylist([audit(table["execution"][0].as_py(), table, wanted)], schema=PARTS)
+        table = _sort_events(group)
+        return pa.Table.from_pylist([audit(table["execution"][0].as_py(), table, options)], schema=PARTS)
 
     result = found.groupBy("execution").applyInArrow(audit_group, from_arrow_schema(PARTS))
     rows: list[dict[str, Any]] = result.toArrow().to_pylist()
     return rows
 
 
-def _sorted(table: pa.Table) -> pa.Table:
+def _sort_events(table: pa.Table) -> pa.Table:
     """Sort `EVENTS` rows by file and line."""
     table = table.select(EVENTS.names).cast(EVENTS)
-    place = np.lexsort((table["line"].to_numpy(), table["file"].to_numpy()))
-    return table.take(place)
+    order = np.lexsort((table["line"].to_numpy(), table["file"].to_numpy()))
+    return table.take(order)
 
 
-def _all_events(spark: SparkSession, logs: Sequence[Log], reading: Reading) -> DataFrame:
+def _read_all_events(spark: SparkSession, logs: Sequence[Log], options: ReadOptions) -> DataFrame:
     """Return the `EVENTS` rows of all logs as a DataFrame."""
-    splits = [split for log in logs if log.path not in reading.piped for split in split_log(log)]
+    splits = [split for log in logs if log.path not in options.piped for split in split_log(log)]
     parts = [_read_splits(spark, splits)] if splits else []
     distributed = {split.log.number for split in splits}
-    if here := [table for log in logs if log.number not in distributed for table in read_usable(log, reading)]:
+    if here := [table for log in logs if log.number not in distributed for table in read_log_or_skip(log, options)]:
         parts.append(spark.createDataFrame(pa.concat_tables(here)).select(*EVENTS.names))
     if not parts:
-        raise nothing_read(reading)
+        raise no_logs_error(options)
     return parts[0].unionByName(parts[1]) if len(parts) > 1 else parts[0]
 
 
@@ -190,7 +195,7 @@ def _read_splits(spark: SparkSession, splits: list[Split]) -> DataFrame:
     """Have the workers read the splits as `EVENTS` rows. If a text log has several splits, a first job counts lines."""
     from pyspark.sql.pandas.types import from_arrow_schema
 
-    tasks = list(pack([split.size for split in splits]))
+    tasks = list(group_by_size([split.size for split in splits]))
     if any(split.extent.start and split.log.format == NDJSON for split in splits):
         counts = spark.sparkContext.parallelize(splits, len(tasks)).map(count_lines).collect()
         splits = list(number_lines(splits, counts))
@@ -204,6 +209,6 @@ def _read_splits(spark: SparkSession, splits: list[Split]) -> DataFrame:
     return spark.range(len(tasks), numPartitions=len(tasks)).mapInArrow(read, from_arrow_schema(EVENTS))
 
 
-def _uri(place: Place) -> str:
+def _to_uri(path: StoragePath) -> str:
     """Return the path as a URI with its scheme, since a cluster may have a different default file system."""
-    return f"file://{place.absolute()}" if isinstance(place, Path) else str(place)
+    return f"file://{path.absolute()}" if isinstance(path, Path) else str(path)

@@ -15,7 +15,7 @@ ARRIVAL = RECEIVE
 """The role of a receive event if the same process also logs a deliver event for the message."""
 
 
-class Paired(NamedTuple):
+class Pairing(NamedTuple):
     """Links between events, messages and copies. A copy is (message, destination); m has `copy_start[m]:copy_end[m]`.
 
     Per event: `role` (other, send, deliver, arrival), `copy` (the one delivered, or -1), `fault` (why the event is
@@ -34,30 +34,32 @@ class Paired(NamedTuple):
     to: Array
     delivered: Array
     arrived: Array
-    of: Array
+    message_of: Array
 
 
-def pair(execution: Execution) -> Paired:
+def pair_messages(execution: Execution) -> Pairing:
     """Match every delivery with its send."""
     e, events, messages = execution, execution.events, len(execution.messages)
     role, fault, position = np.zeros(events, np.int8), np.zeros(events, np.int8), np.zeros(events, np.int32)
-    send, room = np.full(messages, -1), np.zeros(messages + 1, np.int64)
+    send, capacity = np.full(messages, -1), np.zeros(messages + 1, np.int64)
     count = np.zeros(len(e.processes), np.int32)
-    _find_sends(e.kind, e.process, e.message, e.known, e.dest_start, role, fault, position, send, room, count)
-    start = np.cumsum(room)
+    _find_sends(e.kind, e.process, e.message, e.known, e.dest_start, role, fault, position, send, capacity, count)
+    start = np.cumsum(capacity)
     end, copies = start[:messages].copy(), int(start[messages])
-    to, of, deliveries = np.zeros(copies, np.int32), np.zeros(copies, np.int32), np.zeros(messages, np.int32)
+    to, message_of, deliveries = np.zeros(copies, np.int32), np.zeros(copies, np.int32), np.zeros(messages, np.int32)
     copy, delivered, arrived = np.full(events, -1), np.full(copies, -1), np.full(copies, -1)
-    _pair(
-        e.kind, e.process, e.message, e.known, e.dest_start, _ascending(e.dest_start, e.dest), role, copy, fault, send,
-        start, end, deliveries, to, delivered, arrived, of,
+    _match_deliveries(
+        e.kind, e.process, e.message, e.known, e.dest_start, _sort_destinations(e.dest_start, e.dest), role, copy, fault, send,
+        start, end, deliveries, to, delivered, arrived, message_of,
     )  # fmt: skip
-    paired = Paired(role, copy, fault, position, send, start[:messages], end, deliveries, to, delivered, arrived, of)
-    _keep_held(execution, paired)
+    paired = Pairing(
+        role, copy, fault, position, send, start[:messages], end, deliveries, to, delivered, arrived, message_of
+    )
+    _mark_arrivals_only(execution, paired)
     return paired
 
 
-def _keep_held(execution: Execution, paired: Paired) -> None:
+def _mark_arrivals_only(execution: Execution, paired: Pairing) -> None:
     """At a process that logs both arrivals and deliveries, treat a receipt without a delivery as a mere arrival."""
     held = np.flatnonzero((execution.kind == RECEIVE) & (paired.role == DELIVER))
     held = held[np.isin(execution.process[held], execution.process[paired.role == ARRIVAL])]
@@ -66,7 +68,7 @@ def _keep_held(execution: Execution, paired: Paired) -> None:
     np.subtract.at(paired.deliveries, execution.message[held], 1)
 
 
-def _ascending(dest_start: Array, dest: Array) -> Array:
+def _sort_destinations(dest_start: Array, dest: Array) -> Array:
     """Return `dest` with each event's destinations in ascending order."""
     if _are_ascending(dest_start, dest):
         return dest
@@ -85,7 +87,7 @@ def _are_ascending(dest_start, dest):  # type: ignore[no-untyped-def]
 
 @kernel
 def _find_sends(  # type: ignore[no-untyped-def]
-    kind, process, message, known, dest_start, role, fault, position, send, room, count
+    kind, process, message, known, dest_start, role, fault, position, send, capacity, count
 ):
     """Find the send of each message m, and store an upper bound on its number of copies in `capacity[m + 1]`."""
     for e in range(len(kind)):
@@ -95,7 +97,7 @@ def _find_sends(  # type: ignore[no-untyped-def]
         if m < 0 or kind[e] == OTHER:
             continue
         if kind[e] != SEND:
-            room[m + 1] += 1
+            capacity[m + 1] += 1
         elif send[m] < 0:
             send[m] = e
             role[e] = SEND
@@ -103,15 +105,15 @@ def _find_sends(  # type: ignore[no-untyped-def]
             fault[e] = SENT_TWICE
     for m in range(len(send)):
         if send[m] < 0:
-            room[m + 1] = 0
+            capacity[m + 1] = 0
         elif known[send[m]]:
-            room[m + 1] = dest_start[send[m] + 1] - dest_start[send[m]]
+            capacity[m + 1] = dest_start[send[m] + 1] - dest_start[send[m]]
 
 
 @kernel
-def _pair(  # type: ignore[no-untyped-def]
+def _match_deliveries(  # type: ignore[no-untyped-def]
     kind, process, message, known, dest_start, dest, role, copy, fault, send, start, end, deliveries, to, delivered,
-    arrived, of,
+    arrived, message_of,
 ):  # fmt: skip
     for m in range(len(send)):
         if send[m] >= 0 and known[send[m]]:
@@ -119,7 +121,7 @@ def _pair(  # type: ignore[no-untyped-def]
             for i in range(dest_start[send[m]], dest_start[send[m] + 1]):
                 if dest[i] != last:
                     to[end[m]] = dest[i]
-                    of[end[m]] = m
+                    message_of[end[m]] = m
                     end[m] += 1
                     last = dest[i]
     for wanted in (DELIVER, RECEIVE):
@@ -130,14 +132,14 @@ def _pair(  # type: ignore[no-untyped-def]
             if send[m] < 0:
                 fault[e] = NEVER_SENT
                 continue
-            c = _find(to, start[m], end[m], process[e], known[send[m]])
+            c = _find_copy(to, start[m], end[m], process[e], known[send[m]])
             if c < 0 and known[send[m]]:
                 fault[e] = NOT_ADDRESSED
                 continue
             if c < 0:
                 c = end[m]
                 to[c] = process[e]
-                of[c] = m
+                message_of[c] = m
                 end[m] += 1
             if delivered[c] < 0:
                 delivered[c] = e
@@ -153,11 +155,11 @@ def _pair(  # type: ignore[no-untyped-def]
                 role[e] = ARRIVAL
     for c in range(len(to)):
         if delivered[c] >= 0:
-            deliveries[of[c]] += 1
+            deliveries[message_of[c]] += 1
 
 
 @kernel
-def _find(to, low, high, process, is_sorted):  # type: ignore[no-untyped-def]
+def _find_copy(to, low, high, process, is_sorted):  # type: ignore[no-untyped-def]
     """Return the index of `process` in `to`, searching from `low` to `high`, or -1."""
     if is_sorted and high - low > 8:
         end = high
@@ -174,7 +176,7 @@ def _find(to, low, high, process, is_sorted):  # type: ignore[no-untyped-def]
     return -1
 
 
-class Ordered(NamedTuple):
+class EventOrder(NamedTuple):
     """An event order in which each delivery follows its send: the log's own if it qualifies, else a topological sort.
 
     `rank` gives each event's index in `events`, or -1 if a causal cycle blocks it. `blocked` gives, for each process,
@@ -182,28 +184,28 @@ class Ordered(NamedTuple):
     """
 
     events: Array
-    place: Array
+    rank: Array
     blocked: Array
 
 
-def ordered(execution: Execution, paired: Paired) -> Ordered:
+def order_events(execution: Execution, paired: Pairing) -> EventOrder:
     """Sort the events so that sends precede their deliveries, omitting the events that a causal cycle blocks."""
     processes, messages = len(execution.processes), len(execution.messages)
-    if _follows(paired.role, execution.message, np.zeros(messages, np.uint8)):
+    if _sends_precede_deliveries(paired.role, execution.message, np.zeros(messages, np.uint8)):
         events = np.arange(execution.events, dtype=np.int64)
-        return Ordered(events, events, np.full(processes, -1, np.int64))
-    start, lines = by_process(execution.process, processes)
-    order, place, blocked = np.zeros(execution.events, np.int64), np.full(execution.events, -1), np.full(processes, -1)
-    done = _sort(
-        execution.process, execution.message, paired.role, start, lines, start[:processes].copy(), order, place,
+        return EventOrder(events, events, np.full(processes, -1, np.int64))
+    start, lines = group_by_process(execution.process, processes)
+    order, rank, blocked = np.zeros(execution.events, np.int64), np.full(execution.events, -1), np.full(processes, -1)
+    done = _sort_topologically(
+        execution.process, execution.message, paired.role, start, lines, start[:processes].copy(), order, rank,
         blocked, np.zeros(messages, np.uint8), np.full(messages, -1, np.int32), np.full(processes, -1, np.int32),
         np.arange(processes)[::-1].copy(),
     )  # fmt: skip
-    return Ordered(order[:done], place, blocked)
+    return EventOrder(order[:done], rank, blocked)
 
 
 @kernel
-def _follows(role, message, sent):  # type: ignore[no-untyped-def]
+def _sends_precede_deliveries(role, message, sent):  # type: ignore[no-untyped-def]
     for e in range(len(role)):
         if role[e] == SEND:
             sent[message[e]] = 1
@@ -212,7 +214,7 @@ def _follows(role, message, sent):  # type: ignore[no-untyped-def]
     return True
 
 
-def by_process(process: Array, processes: int) -> tuple[Array, Array]:
+def group_by_process(process: Array, processes: int) -> tuple[Array, Array]:
     """Return (start, events), where `events[start[p]:start[p + 1]]` are the events of process p in order."""
     start, events = np.zeros(processes + 1, np.int64), np.zeros(len(process), np.int64)
     np.cumsum(np.bincount(process, minlength=processes), out=start[1:])
@@ -228,8 +230,8 @@ def _list_events(process, next, events):  # type: ignore[no-untyped-def]
 
 
 @kernel
-def _sort(  # type: ignore[no-untyped-def]
-    process, message, role, start, lines, head, order, place, blocked, sent, first_waiting, next_waiting, ready
+def _sort_topologically(  # type: ignore[no-untyped-def]
+    process, message, role, start, lines, head, order, rank, blocked, sent, first_waiting, next_waiting, ready
 ):
     """Run each process until it must wait for a send, and resume it when that send happens. Return the number of events
     placed in `order`."""
@@ -246,7 +248,7 @@ def _sort(  # type: ignore[no-untyped-def]
                 first_waiting[m] = p
                 break
             order[done] = e
-            place[e] = done
+            rank[e] = done
             done += 1
             head[p] += 1
             if role[e] == SEND:
@@ -263,9 +265,9 @@ def _sort(  # type: ignore[no-untyped-def]
     return done
 
 
-def cycle(execution: Execution, paired: Paired, found: Ordered) -> list[int]:
+def find_causal_cycle(execution: Execution, paired: Pairing, order: EventOrder) -> list[int]:
     """Return a cycle of deliveries, each of which blocks the send that the previous one awaits; [] if none."""
-    blocked: list[Any] = found.blocked.tolist()
+    blocked: list[Any] = order.blocked.tolist()
     waiting = next((e for e in blocked if e >= 0), None)
     seen: list[int] = []
     while waiting is not None and waiting not in seen:

@@ -12,24 +12,24 @@ from typing import NamedTuple
 from precede.models import Message
 
 from ...bounds import Bounds
-from ...diagram import draw
+from ...diagram import draw_diagram
 from ...errors import PrecedeError
-from ...event_text import Names
+from ...event_text import DisplayNames
 from ...history import MessageId
 from ...result import ReceiveEvent, SendEvent
-from ...trace.data import FROM_LOG, Trace, TracePacket, TraceState, TraceStep, Violation
-from ...trace.file import as_text
+from ...trace.data import LOG_SOURCE, Trace, TracePacket, TraceState, TraceStep, Violation
+from ...trace.file import serialize_trace
 from ...version import TOOL
-from .chains import Pair, chain, smallest_causal_pair
-from .describing import Describer, violation_sentence
+from .chains import ViolatingPair, find_chain, find_smallest_causal_pair
+from .describing import DocumentBuilder, format_violation
 from .execution import Execution
-from .pairing import Ordered, Paired
-from .tables import DELIVER, SEND, short
+from .pairing import EventOrder, Pairing
+from .tables import DELIVER, SEND, shorten
 
-MOST_CONTEXT = 24
+MAX_CONTEXT_EVENTS = 24
 """The most events to show in addition to those of the violation itself."""
-MOST_INVOLVED = 12
-LOOKED_AT = 2000
+MAX_PROCESSES = 12
+MAX_SCANNED_EVENTS = 2000
 
 
 class Scene(NamedTuple):
@@ -43,45 +43,47 @@ class Scene(NamedTuple):
     process: int
 
 
-class Picture(NamedTuple):
+class Diagram(NamedTuple):
     """A scene as SVG, and as the contents of a trace file that `precede trace html` can turn into a page."""
 
     svg: str
     trace: str
 
 
-def pictures(describer: Describer, most: int) -> list[Picture]:
+def draw_diagrams(builder: DocumentBuilder, limit: int) -> list[Diagram]:
     """Draw at most `limit` diagrams: the smallest pairs and the crown first, then the first early deliveries."""
-    found: list[Picture] = []
-    for scene in _scenes(describer, most):
-        if len(found) < most and (picture := _drawn(describer, scene)):
+    found: list[Diagram] = []
+    for scene in _choose_scenes(builder, limit):
+        if len(found) < limit and (picture := _draw_scene(builder, scene)):
             found.append(picture)
     return found
 
 
-def _scenes(describer: Describer, most: int) -> list[Scene]:
-    judged = describer.judged
-    execution, paired, order = judged.execution, judged.paired, judged.order
+def _choose_scenes(builder: DocumentBuilder, limit: int) -> list[Scene]:
+    analysis = builder.analysis
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
     if execution is None or paired is None or order is None:
         return []
     scenes: list[Scene] = []
-    pairs = {pair.early: pair for pair in (judged.fifo_pair, judged.causal_pair) if pair}
-    for i, copy in enumerate(judged.early[:most].tolist()):
-        until = int(describer.delays.until[i])
+    pairs = {pair.early: pair for pair in (analysis.fifo_pair, analysis.causal_pair) if pair}
+    for i, copy in enumerate(analysis.early[:limit].tolist()):
+        until = int(builder.delays.until[i])
         if copy not in pairs and until < 0:
-            pairs[copy] = smallest_causal_pair(execution, paired, order, judged.early[i : i + 1])
+            pairs[copy] = find_smallest_causal_pair(execution, paired, order, analysis.early[i : i + 1])
         elif copy not in pairs:
             late = int(execution.message[until])
-            between = chain(execution, order, paired.role, int(paired.send[late]), int(paired.send[paired.of[copy]]))
-            pairs[copy] = Pair(copy, late, between or (), False)
+            between = find_chain(
+                execution, order, paired.role, int(paired.send[late]), int(paired.send[paired.message_of[copy]])
+            )
+            pairs[copy] = ViolatingPair(copy, late, between or (), False)
     for copy, pair in pairs.items():
-        early, text = int(paired.of[copy]), violation_sentence(describer.pair(pair) or {})
+        early, text = int(paired.message_of[copy]), format_violation(builder.describe_pair(pair) or {})
         scenes.append(
             Scene("CausalOrder", text, (pair.late, early, *pair.chain), early, pair.late, int(paired.to[copy]))
         )
-    if judged.crown and len(scenes) < most + 1:
-        crown = judged.crown
-        names = ", ".join(short(execution.message_name(m)) for m in crown.messages[:4])
+    if analysis.crown and len(scenes) < limit + 1:
+        crown = analysis.crown
+        names = ", ".join(shorten(execution.message_name(m)) for m in crown.messages[:4])
         text = f"a crown of {len(crown.messages)}: {names}: the send of each comes before a delivery of the next"
         involved = tuple(dict.fromkeys([*crown.messages, *(m for part in crown.chains for m in part)]))
         scenes.insert(
@@ -90,37 +92,39 @@ def _scenes(describer: Describer, most: int) -> list[Scene]:
     return scenes
 
 
-def _drawn(describer: Describer, scene: Scene) -> Picture | None:
+def _draw_scene(builder: DocumentBuilder, scene: Scene) -> Diagram | None:
     """Draw a scene, or return None if it has too many processes to be legible."""
-    judged = describer.judged
-    execution, paired, order = judged.execution, judged.paired, judged.order
+    analysis = builder.analysis
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
     assert execution is not None and paired is not None and order is not None
-    involved, events = _excerpt(execution, paired, order, scene)
-    if not 2 <= len(involved) <= MOST_INVOLVED:
+    involved, events = _select_excerpt(execution, paired, order, scene)
+    if not 2 <= len(involved) <= MAX_PROCESSES:
         return None
     numbers = {p: i for i, p in enumerate(involved, 1)}
     try:
-        trace = _trace(describer, execution, paired, numbers, events, scene)
-        svg = draw(trace)
+        trace = _build_trace(builder, execution, paired, numbers, events, scene)
+        svg = draw_diagram(trace)
     except PrecedeError:
         return None
-    return Picture(svg, as_text(trace))
+    return Diagram(svg, serialize_trace(trace))
 
 
-def _excerpt(execution: Execution, paired: Paired, order: Ordered, scene: Scene) -> tuple[list[int], list[int]]:
+def _select_excerpt(
+    execution: Execution, paired: Pairing, order: EventOrder, scene: Scene
+) -> tuple[list[int], list[int]]:
     """Return the processes and ordered events to draw: those of the scene's messages, and some others for context."""
     copies = {m: range(paired.copy_start[m], paired.copy_end[m]) for m in scene.messages}
     senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
     crowned = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
-    involved = sorted(senders | crowned if len(senders | crowned) <= MOST_INVOLVED else senders)
+    involved = sorted(senders | crowned if len(senders | crowned) <= MAX_PROCESSES else senders)
     own = [int(paired.send[m]) for m in scene.messages]
     own += [int(paired.delivered[c]) for m in scene.messages for c in copies[m] if int(paired.to[c]) in involved]
-    places = sorted({int(order.place[e]) for e in own if e >= 0 and order.place[e] >= 0})
-    chosen, sent, count = set(places), set(scene.messages), 0
-    for place in range(places[0], min(places[-1], places[0] + LOOKED_AT)):
-        e = int(order.events[place])
+    ranks = sorted({int(order.rank[e]) for e in own if e >= 0 and order.rank[e] >= 0})
+    chosen, sent, count = set(ranks), set(scene.messages), 0
+    for rank in range(ranks[0], min(ranks[-1], ranks[0] + MAX_SCANNED_EVENTS)):
+        e = int(order.events[rank])
         m, p = int(execution.message[e]), int(execution.process[e])
-        if place in chosen or count >= MOST_CONTEXT or p not in involved:
+        if rank in chosen or count >= MAX_CONTEXT_EVENTS or p not in involved:
             continue
         if paired.role[e] == SEND and any(
             int(d) in involved for d in paired.to[paired.copy_start[m] : paired.copy_end[m]]
@@ -128,15 +132,15 @@ def _excerpt(execution: Execution, paired: Paired, order: Ordered, scene: Scene)
             sent.add(m)
         elif paired.role[e] != DELIVER or m not in sent:
             continue
-        chosen.add(place)
+        chosen.add(rank)
         count += 1
-    return involved, [int(order.events[place]) for place in sorted(chosen)]
+    return involved, [int(order.events[rank]) for rank in sorted(chosen)]
 
 
-def _trace(
-    describer: Describer,
+def _build_trace(
+    builder: DocumentBuilder,
     execution: Execution,
-    paired: Paired,
+    paired: Pairing,
     numbers: dict[int, int],
     events: Sequence[int],
     scene: Scene,
@@ -148,8 +152,8 @@ def _trace(
     transmitted, violated = 0, len(events)
     for e in events:
         m, p = int(execution.message[e]), numbers[int(execution.process[e])]
-        place, says = f"{describer.files[int(execution.file[e])]}:{execution.line[e]}", execution.text_of(e)
-        here = (TraceState(p, {"log": place} | ({"says": says} if says else {})),)
+        location, text = f"{builder.files[int(execution.file[e])]}:{execution.line[e]}", execution.event_text(e)
+        here = (TraceState(p, {"log": location} | ({"says": text} if text else {})),)
         if paired.role[e] == SEND:
             dests = [numbers[int(d)] for d in paired.to[paired.copy_start[m] : paired.copy_end[m]] if int(d) in numbers]
             ids[m] = (p, 1 + sum(sender == p for sender, _ in ids.values()))
@@ -165,15 +169,15 @@ def _trace(
             steps.append(replace(step, states=here))
             if (m, p) == (scene.message, numbers.get(scene.process)):
                 violated = len(steps)
-    names = Names(
-        tuple(short(execution.process_name(p)) for p in numbers),
-        {id: short(execution.message_name(m)) for m, id in ids.items()},
+    names = DisplayNames(
+        tuple(shorten(execution.process_name(p)) for p in numbers),
+        {id: shorten(execution.message_name(m)) for m, id in ids.items()},
     )
     return Trace(
         tool=TOOL,
-        source=FROM_LOG,
+        source=LOG_SOURCE,
         model="an excerpt",
-        title=f"Around a violation in {short(describer.judged.name)}",
+        title=f"Around a violation in {shorten(builder.analysis.name)}",
         readings={},
         bounds=Bounds(processes=len(numbers), sends=max(1, len(ids)), dests="multicast"),
         scenario=None,

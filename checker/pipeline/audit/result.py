@@ -10,8 +10,8 @@ from rich.text import Text
 
 from ...errors import HOLDS, UsageError
 from ...result import JobResult
-from .auditing import Audited
-from .report import document_of, lines_of
+from .auditing import AuditOutcome
+from .report import build_json_report, format_report
 
 if TYPE_CHECKING:
     from ...trace import Trace
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 class AuditResult(JobResult):
     """The verdict on some logs; true if it `holds`. `details` is None after `follow`, which has only lines of text."""
 
-    def __init__(self, exit_code: int, details: Audited | None, followed: Iterable[str] = ()) -> None:
+    def __init__(self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = ()) -> None:
         self._exit_code, self.details, self._followed = exit_code, details, list(followed)
 
     @property
@@ -46,10 +46,10 @@ class AuditResult(JobResult):
 
     def lines(self) -> Iterable[Text | str]:
         """Return the verdict, a table of the executions, the details of each, and how the logs were read."""
-        return lines_of(self.details) if self.details else self._followed
+        return format_report(self.details) if self.details else self._followed
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede audit`. Raises UsageError after `follow`."""
         if self.details is None:
             raise UsageError("an audit with follow has no JSON, since that needs the whole log")
-        return document_of(self.details)
+        return build_json_report(self.details)

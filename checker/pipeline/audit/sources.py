@@ -17,18 +17,18 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from ...errors import EnvironmentProblem
-from ..hdfs import PIECE, HdfsPath
-from ..places import Place, place_of
+from ..hdfs import COPY_CHUNK_BYTES, HdfsPath
+from ..places import StoragePath, parse_storage_path
 from .readers import columns, encodings, json_documents, ndjson, own_traces, shiviz, spans
-from .readers.detection import JSON, NDJSON, PARQUET, SPANS, TRACE, Form, Reading, escape_name, form_of
-from .readers.records import Entry, table_of
-from .tables import PASSED
+from .readers.detection import JSON, NDJSON, PARQUET, SPANS, TRACE, LogFormat, ReadOptions, detect_format, escape_name
+from .readers.records import Entry, build_events_table
+from .tables import IGNORED
 
-__all__ = ["Log", "Reading", "fetch", "find_logs", "read_all", "read_log", "read_usable"]
+__all__ = ["Log", "ReadOptions", "fetch", "find_logs", "read_all", "read_log", "read_log_or_skip"]
 
-MOST_LOGS = 100_000
+MAX_LOGS = 100_000
 LOG_SUFFIXES = {".log", ".ndjson", ".jsonl", ".json", ".csv", ".tsv", ".parquet", ".gz", ".txt", ".out"}
-NO_LOGS = {".md", ".py", ".go", ".java", ".sh", ".html", ".svg", ".png", ".planted", ".yml", ".yaml", ".toml"}
+NON_LOG_SUFFIXES = {".md", ".py", ".go", ".java", ".sh", ".html", ".svg", ".png", ".planted", ".yml", ".yaml", ".toml"}
 """Files in a folder with these suffixes are skipped: a manual or program may have lines that look like events."""
 SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.#.*|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
 APPLE_DOUBLE = b"\0\5\x16\7"
@@ -40,13 +40,13 @@ class Log:
 
     path: Path
     number: int
-    form: Form
+    form: LogFormat
     default: str
     inside: bool = False
     original: HdfsPath | None = None
 
     @property
-    def place(self) -> Place:
+    def place(self) -> StoragePath:
         """The log's original location; `path` may be a temporary copy."""
         return self.original or self.path
 
@@ -56,7 +56,7 @@ class Log:
         return self.form.format
 
 
-def fetch(place: HdfsPath, folder: Path, reading: Reading) -> Path:
+def fetch(place: HdfsPath, folder: Path, reading: ReadOptions) -> Path:
     """Copy a log or a folder of logs from HDFS into `folder`, and return the copy. Raises EnvironmentProblem."""
     status = place.status()
     if status is None or ".." in (place.server, place.name):
@@ -68,16 +68,16 @@ def fetch(place: HdfsPath, folder: Path, reading: Reading) -> Path:
             fetch(entry, folder, reading)
     else:
         with copy.open("wb") as file:
-            shutil.copyfileobj(place.reader(), file, PIECE)
+            shutil.copyfileobj(place.reader(), file, COPY_CHUNK_BYTES)
         os.utime(copy, ns=(status.modification_time * 10**6,) * 2)  # a resumed audit compares it
     reading.fetched[copy] = place
     return copy
 
 
 @contextmanager
-def local_copies(logs: Sequence[str], reading: Reading) -> Iterator[list[Path]]:
+def local_copies(logs: Sequence[str], reading: ReadOptions) -> Iterator[list[Path]]:
     """Provide the logs as local paths. A log is read twice, so standard input (-), pipes and HDFS are copied."""
-    named = [place_of(log, "LOG") for log in logs]
+    named = [parse_storage_path(log, "LOG") for log in logs]
     with tempfile.TemporaryDirectory(prefix="precede-") as folder:
         paths = [log if isinstance(log, Path) else fetch(log, Path(folder, "hdfs"), reading) for log in named]
         for index, log in enumerate(logs):
@@ -96,7 +96,7 @@ def local_copies(logs: Sequence[str], reading: Reading) -> Iterator[list[Path]]:
             raise EnvironmentProblem(message.replace(folder + os.sep, "")) from None
 
 
-def find_logs(paths: Sequence[Path], reading: Reading) -> list[Log]:
+def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
     """Return the logs that `paths` name, directly or as folders, with their formats. Raises EnvironmentProblem."""
     files: dict[Path, bool] = {}  # whether it was found in a folder
     for path in paths:
@@ -107,17 +107,17 @@ def find_logs(paths: Sequence[Path], reading: Reading) -> list[Log]:
             files |= dict.fromkeys(inside, True) | files
         else:
             files[path] = False
-    if len(files) > MOST_LOGS:
-        raise EnvironmentProblem(f"{len(files):,} logs, of which at most {MOST_LOGS:,} are read")
+    if len(files) > MAX_LOGS:
+        raise EnvironmentProblem(f"{len(files):,} logs, of which at most {MAX_LOGS:,} are read")
     names = Counter(path.name for path in files)
     logs: list[Log] = []
     for path, is_inside in files.items():
-        with _reading(path, is_inside, reading):
+        with _skip_if_unreadable(path, is_inside, reading):
             if not path.is_file():
                 raise EnvironmentProblem(f"{path}: {'not a regular file' if path.exists() else 'no such log'}")
-            if is_inside and path.suffix in NO_LOGS:
+            if is_inside and path.suffix in NON_LOG_SUFFIXES:
                 raise EnvironmentProblem(f"{path}: no log, by the ending of its name")
-            form = form_of(path, reading)
+            form = detect_format(path, reading)
             if len(files) > 1 and form.layout.missing == ["process"]:
                 own = path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
                 form = replace(form, layout=replace(form.layout, process=escape_name(own)))
@@ -127,11 +127,11 @@ def find_logs(paths: Sequence[Path], reading: Reading) -> list[Log]:
             default = reading.together or (path.name if names[path.name] == 1 else str(original or path))
             logs.append(Log(path, len(logs), form, escape_name(default), is_inside, original))
     if not logs:
-        raise nothing_read(reading)
+        raise no_logs_error(reading)
     return logs
 
 
-def _files_in(folder: Path, given: Sequence[Path], reading: Reading) -> Iterator[Path]:
+def _files_in(folder: Path, given: Sequence[Path], reading: ReadOptions) -> Iterator[Path]:
     """Yield the files of a folder that may be logs. Record a doubt for each folder in it that is not entered."""
 
     def skip(path: Path, why: str) -> None:
@@ -159,13 +159,13 @@ def _is_sidecar(path: Path) -> bool:
     return False
 
 
-def nothing_read(reading: Reading) -> EnvironmentProblem:
+def no_logs_error(options: ReadOptions) -> EnvironmentProblem:
     """Return the error for a folder in which every file was skipped."""
-    return EnvironmentProblem(f"none of the files of the folder is a log; {[*reading.doubts, *reading.notes][0]}")
+    return EnvironmentProblem(f"none of the files of the folder is a log; {[*options.doubts, *options.notes][0]}")
 
 
 @contextmanager
-def _reading(path: Path, is_inside: bool, reading: Reading) -> Iterator[None]:
+def _skip_if_unreadable(path: Path, is_inside: bool, options: ReadOptions) -> Iterator[None]:
     """Skip an unreadable file that was found in a folder. If it is named like a log, the audit becomes incomplete."""
     try:
         try:
@@ -177,52 +177,54 @@ def _reading(path: Path, is_inside: bool, reading: Reading) -> Iterator[None]:
     except EnvironmentProblem as problem:
         if not is_inside:
             raise
-        reading.left_out.add(path)
-        said = str(problem).replace(str(path), reading.name(path))
+        options.left_out.add(path)
+        message = str(problem).replace(str(path), options.name(path))
         is_log = LOG_SUFFIXES.intersection(path.suffixes) and path.stem.lower() not in ("readme", "license", "notes")
-        (reading.doubts if is_log else reading.notes).append(f"left out: {said}")
+        (options.doubts if is_log else options.notes).append(f"left out: {message}")
 
 
-def read_log(log: Log, reading: Reading, progress: Callable[[str], None] = lambda text: None) -> pa.Table:
+def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None) -> pa.Table:
     """Read one log as an `EVENTS` table. Raises EnvironmentProblem, or UsageError if --parser times out."""
-    form, place = log.form, (log.number, log.default)
+    form, origin = log.form, (log.number, log.default)
 
     def blocks() -> Iterator[encodings.Line]:
-        for first, block in encodings.blocks(log.path):
+        for first, block in encodings.read_blocks(log.path):
             progress(f"reading {log.path.name}, line {first:,}")
             yield first, block
 
     entries: Iterable[Entry]
     if log.format == NDJSON:
-        return pa.concat_tables(ndjson.parse(block, first, form.layout, *place) for first, block in blocks())
+        return pa.concat_tables(ndjson.parse_block(block, first, form.layout, *origin) for first, block in blocks())
     if log.format == PARQUET:
-        return columns.read(log.path, form.layout, *place)
+        return columns.read_events(log.path, form.layout, *origin)
     if log.format == TRACE:
-        return own_traces.read(log.path, *place)
+        return own_traces.read_events(log.path, *origin)
     if log.format in (JSON, SPANS):
-        entries = json_documents.entries(log.path) if log.format == JSON else spans.entries(log.path)
+        entries = json_documents.read_entries(log.path) if log.format == JSON else spans.read_entries(log.path)
     elif form.parser:
-        entries = shiviz.entries(log.path, form.parser, reading.seconds, form.skip, reading.words, log.default)
+        entries = shiviz.read_entries(log.path, form.parser, reading.seconds, form.skip, reading.words, log.default)
     else:
-        entries = form.entries((line for block in blocks() for line in encodings.numbered(*block)), log.default)
-    table = table_of(entries, form.layout, *place)
-    if form.parser and not pc.any(pc.not_equal(table["kind"], PASSED)).as_py():
+        entries = form.read_entries((line for block in blocks() for line in encodings.split_block(*block)), log.default)
+    table = build_events_table(entries, form.layout, *origin)
+    if form.parser and not pc.any(pc.not_equal(table["kind"], IGNORED)).as_py():
         raise EnvironmentProblem(f"{log.path}: no event of the log matches the expression of --parser")
     return table
 
 
-def read_all(logs: Sequence[Log], reading: Reading, progress: Callable[[str], None]) -> pa.Table:
+def read_all(logs: Sequence[Log], reading: ReadOptions, progress: Callable[[str], None]) -> pa.Table:
     """Read all logs, in order, into one `EVENTS` table."""
-    tables = [table for log in logs for table in read_usable(log, reading, progress)]
+    tables = [table for log in logs for table in read_log_or_skip(log, reading, progress)]
     if not tables:
-        raise nothing_read(reading)
+        raise no_logs_error(reading)
     return pa.concat_tables(tables)
 
 
-def read_usable(log: Log, reading: Reading, progress: Callable[[str], None] = lambda text: None) -> list[pa.Table]:
+def read_log_or_skip(
+    log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None
+) -> list[pa.Table]:
     """Return a list with the log's `EVENTS` table. For an unreadable file in a folder, add a note and return []."""
     tables = []
-    with _reading(log.path, log.inside, reading):
+    with _skip_if_unreadable(log.path, log.inside, reading):
         progress(f"reading {log.path.name}")
         tables.append(read_log(log, reading, progress))
     return tables

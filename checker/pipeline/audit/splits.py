@@ -16,8 +16,8 @@ from typing import NamedTuple
 import pyarrow as pa
 
 from ...errors import EnvironmentProblem
-from ...files import WINDOWS_BYTES
-from ..places import Place
+from ...files import CP1252_FALLBACK
+from ..places import StoragePath
 from .readers import columns, encodings, ndjson
 from .readers.detection import NDJSON, PARQUET
 from .sources import Log
@@ -29,7 +29,7 @@ class Split(NamedTuple):
     """A part of a log. `extent` counts bytes of NDJSON, or row groups of Parquet; `size` is in bytes."""
 
     log: Log
-    source: Place
+    source: StoragePath
     """The absolute location, since workers have another working directory."""
     extent: range
     size: int
@@ -41,13 +41,13 @@ def split_log(log: Log) -> list[Split]:
     source = log.place.absolute()
     if log.format == PARQUET:
         sizes = columns.row_group_sizes(log.path)
-        return [Split(log, source, groups, sum(sizes[group] for group in groups)) for groups in pack(sizes)]
-    if log.format == NDJSON and encodings.is_plain(log.path):
-        return [Split(log, source, range(start, end), end - start) for start, end in pairwise(_offsets(log.path))]
+        return [Split(log, source, groups, sum(sizes[group] for group in groups)) for groups in group_by_size(sizes)]
+    if log.format == NDJSON and encodings.is_splittable(log.path):
+        return [Split(log, source, range(start, end), end - start) for start, end in pairwise(_split_offsets(log.path))]
     return []
 
 
-def pack(sizes: list[int]) -> Iterator[range]:
+def group_by_size(sizes: list[int]) -> Iterator[range]:
     """Group consecutive indices until their sizes add up to `SPLIT_BYTES`."""
     start = total = 0
     for end, size in enumerate(sizes, 1):
@@ -57,14 +57,14 @@ def pack(sizes: list[int]) -> Iterator[range]:
             start, total = end, 0
 
 
-def _offsets(path: Path) -> Iterator[int]:
+def _split_offsets(path: Path) -> Iterator[int]:
     """Yield offsets of line starts that are about `SPLIT_BYTES` apart, and then the size of the file."""
     size = path.stat().st_size
     with path.open("rb") as file:
         while file.tell() < size:
             yield file.tell()
             file.seek(SPLIT_BYTES, io.SEEK_CUR)
-            while file.readline(encodings.BLOCK)[-1:] not in (b"", b"\n"):
+            while file.readline(encodings.BLOCK_SIZE)[-1:] not in (b"", b"\n"):
                 pass
     yield size
 
@@ -90,17 +90,17 @@ def read_split(split: Split) -> Iterator[pa.Table]:
         yield from columns.read_row_groups(split.source, split.extent, log.form.layout, log.number, log.default)
     else:
         for first, block in encodings.cut_into_blocks(_decode(split), split.first_line):
-            yield ndjson.parse(block, first, log.form.layout, log.number, log.default)
+            yield ndjson.parse_block(block, first, log.form.layout, log.number, log.default)
 
 
 def _decode(split: Split) -> Iterator[str]:
     """Yield the text of a split in pieces, with line feeds as line ends."""
-    decoder = io.IncrementalNewlineDecoder(codecs.getincrementaldecoder("utf-8-sig")(WINDOWS_BYTES), translate=True)
+    decoder = io.IncrementalNewlineDecoder(codecs.getincrementaldecoder("utf-8-sig")(CP1252_FALLBACK), translate=True)
     with split.source.open("rb") if isinstance(split.source, Path) else split.source.reader() as file:
         file.seek(split.extent.start)
         left = split.size
         while left:
-            data = bytes(file.read(min(left, encodings.BLOCK)))
+            data = bytes(file.read(min(left, encodings.BLOCK_SIZE)))
             if not data:
                 raise EnvironmentProblem(f"{split.source}: the log became shorter while it was read")
             left -= len(data)

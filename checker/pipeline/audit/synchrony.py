@@ -13,74 +13,74 @@ import numpy as np
 
 from ...engine.compiled import kernel
 from .execution import Array, Execution
-from .pairing import Ordered, Paired, by_process
+from .pairing import EventOrder, Pairing, group_by_process
 from .tables import DELIVER, SEND
 
 
-def stuck_messages(execution: Execution, paired: Paired, order: Ordered) -> tuple[Array, Array]:
+def remove_synchronous_messages(execution: Execution, paired: Pairing, order: EventOrder) -> tuple[Array, Array]:
     """Run the removal test. Return the event at which each process is stuck (or -1), and a mask of removed messages."""
     n, messages = len(execution.processes), len(paired.send)
-    start, lines = by_process(execution.process, n)
-    stands, taken = np.full(n, -1), np.zeros(messages, np.uint8)
+    start, lines = group_by_process(execution.process, n)
+    stuck_at, removed = np.full(n, -1), np.zeros(messages, np.uint8)
     needed, present, ready = (np.zeros(messages, np.int32) for _ in range(3))
-    _take_instants(
-        execution.process, execution.message, paired.role, order.place, paired.send, paired.delivered,
-        paired.copy_start, paired.copy_end, start, lines, start[:n].copy(), needed, present, ready, taken, stands,
+    _remove_ready_messages(
+        execution.process, execution.message, paired.role, order.rank, paired.send, paired.delivered,
+        paired.copy_start, paired.copy_end, start, lines, start[:n].copy(), needed, present, ready, removed, stuck_at,
     )  # fmt: skip
-    return stands, taken
+    return stuck_at, removed
 
 
 @kernel
-def _take_instants(  # type: ignore[no-untyped-def]
-    process, message, role, place, send, delivered, copy_start, copy_end, start, lines, head, needed, present, ready,
-    taken, stands,
+def _remove_ready_messages(  # type: ignore[no-untyped-def]
+    process, message, role, rank, send, delivered, copy_start, copy_end, start, lines, head, needed, present, ready,
+    removed, stuck_at,
 ):  # fmt: skip
-    n = len(stands)
+    n = len(stuck_at)
     for m in range(len(send)):
-        if send[m] >= 0 and place[send[m]] >= 0:
+        if send[m] >= 0 and rank[send[m]] >= 0:
             needed[m] = 1
             for c in range(copy_start[m], copy_end[m]):
-                if delivered[c] >= 0 and place[delivered[c]] >= 0:
+                if delivered[c] >= 0 and rank[delivered[c]] >= 0:
                     needed[m] += 1
     top = 0
     for p in range(n):
-        top = _advance(p, head, start, lines, message, role, place, present, needed, ready, top)
+        top = _advance_to_message(p, head, start, lines, message, role, rank, present, needed, ready, top)
     while top > 0:
         top -= 1
         m = ready[top]
-        taken[m] = 1
+        removed[m] = 1
         p = process[send[m]]
-        top = _pass(p, m, head, start, lines, message, role, place, present, needed, ready, top)
+        top = _skip_message(p, m, head, start, lines, message, role, rank, present, needed, ready, top)
         for c in range(copy_start[m], copy_end[m]):
-            if delivered[c] >= 0 and place[delivered[c]] >= 0:
+            if delivered[c] >= 0 and rank[delivered[c]] >= 0:
                 p = process[delivered[c]]
-                top = _pass(p, m, head, start, lines, message, role, place, present, needed, ready, top)
+                top = _skip_message(p, m, head, start, lines, message, role, rank, present, needed, ready, top)
     for p in range(n):
         if head[p] < start[p + 1]:
-            stands[p] = lines[head[p]]
+            stuck_at[p] = lines[head[p]]
 
 
 @kernel
-def _pass(p, m, head, start, lines, message, role, place, present, needed, ready, top):  # type: ignore[no-untyped-def]
+def _skip_message(p, m, head, start, lines, message, role, rank, present, needed, ready, top):  # type: ignore[no-untyped-def]
     """Move process `p` past the events of the removed message `m`, if it is still at them."""
     if head[p] == start[p + 1] or message[lines[head[p]]] != m:
         return top
     while head[p] < start[p + 1]:
         e = lines[head[p]]
-        if place[e] >= 0 and (role[e] == SEND or role[e] == DELIVER) and needed[message[e]] > 1 and message[e] != m:
+        if rank[e] >= 0 and (role[e] == SEND or role[e] == DELIVER) and needed[message[e]] > 1 and message[e] != m:
             break
         head[p] += 1
-    return _advance(p, head, start, lines, message, role, place, present, needed, ready, top)
+    return _advance_to_message(p, head, start, lines, message, role, rank, present, needed, ready, top)
 
 
 @kernel
-def _advance(p, head, start, lines, message, role, place, present, needed, ready, top):  # type: ignore[no-untyped-def]
+def _advance_to_message(p, head, start, lines, message, role, rank, present, needed, ready, top):  # type: ignore[no-untyped-def]
     """Move `p` to its next message, count its consecutive events there, and push it on `ready` once all are present."""
     current = -1
     i = head[p]
     while i < start[p + 1]:
         e = lines[i]
-        if place[e] >= 0 and (role[e] == SEND or role[e] == DELIVER) and needed[message[e]] > 1:
+        if rank[e] >= 0 and (role[e] == SEND or role[e] == DELIVER) and needed[message[e]] > 1:
             if current < 0:
                 current = message[e]
                 head[p] = i

@@ -13,21 +13,21 @@ from ...trace.values import printable
 OTHER, SEND, DELIVER, RECEIVE = range(4)
 BROKEN = -1
 """The kind of a line that looks like an event but cannot be parsed; the column `text` says why."""
-PASSED = -2
+IGNORED = -2
 """The kind of a line that does not look like an event."""
 UNCLEAR = 4
 """The kind of an event that has a message id, but an unknown or missing verb."""
-OPTIONAL = {"time": 1, "destinations": 2}
+UNUSABLE_BITS = {"time": 1, "destinations": 2}
 """The bit of each optional field in the column `unusable`."""
-SHOWN = 60
-KINDS = ("other", "send", "deliver", "receive")
-LONGEST_NAME = 1000
+MAX_DISPLAY_LENGTH = 60
+KIND_NAMES = ("other", "send", "deliver", "receive")
+MAX_NAME_LENGTH = 1000
 """The most characters in the name of a process, message or execution."""
-LONGEST_TEXT = 2000
+MAX_TEXT_LENGTH = 2000
 
 
-def _column(name: str, kind: pa.DataType, text: str) -> pa.Field:
-    return pa.field(name, kind, metadata={"description": text})
+def _column(name: str, arrow_type: pa.DataType, text: str) -> pa.Field:
+    return pa.field(name, arrow_type, metadata={"description": text})
 
 
 EVENTS = pa.schema(
@@ -50,13 +50,13 @@ EVENTS = pa.schema(
     ]
 )
 
-PROBLEM = [
+PROBLEM_COLUMNS = [
     _column("file", pa.string(), "the log"),
     _column("line", pa.int64(), "the line, or the row of a Parquet file, from 1"),
     _column("code", pa.string(), "what kind of problem: see `precede audit --help`"),
     _column("text", pa.string(), "what is wrong, in words"),
 ]
-VIOLATION = [
+VIOLATION_COLUMNS = [
     _column("early", pa.string(), "the message that was delivered too early"),
     _column("process", pa.string(), "where"),
     _column("early_file", pa.string(), "the log with that delivery"),
@@ -69,15 +69,15 @@ VIOLATION = [
     _column("held_events", pa.int64(), "events of the process for which the early one should have been held; or null"),
     _column("held_time", pa.float64(), "the same in the time of the log, or null"),
 ]
-EXECUTION = _column("execution", pa.string(), "the name of the execution")
-PROBLEMS = pa.schema([EXECUTION, *PROBLEM])
-VIOLATIONS = pa.schema([EXECUTION, *VIOLATION])
+EXECUTION_COLUMN = _column("execution", pa.string(), "the name of the execution")
+PROBLEMS = pa.schema([EXECUTION_COLUMN, *PROBLEM_COLUMNS])
+VIOLATIONS = pa.schema([EXECUTION_COLUMN, *VIOLATION_COLUMNS])
 PARTS = pa.schema(
     [
-        EXECUTION,
+        EXECUTION_COLUMN,
         _column("document", pa.string(), "what was found, as the JSON of one of the `executions` of precede-audit"),
-        _column("problems", pa.list_(pa.struct(PROBLEM)), "what is not well-formed"),
-        _column("violations", pa.list_(pa.struct(VIOLATION)), "deliveries too early"),
+        _column("problems", pa.list_(pa.struct(PROBLEM_COLUMNS)), "what is not well-formed"),
+        _column("violations", pa.list_(pa.struct(VIOLATION_COLUMNS)), "deliveries too early"),
         _column("diagrams", pa.list_(pa.string()), "space-time diagrams around violations, SVG"),
         _column("traces", pa.list_(pa.string()), "the same as the texts of trace files"),
         _column("shiviz", pa.string(), "the execution as a log for ShiViz, or null where it is too long"),
@@ -85,7 +85,7 @@ PARTS = pa.schema(
 )
 EXECUTIONS = pa.schema(
     [
-        EXECUTION,
+        EXECUTION_COLUMN,
         _column("verdict", pa.string(), "synchronous, causal, fifo, none, or incomplete where nothing is violated"),
         _column("processes", pa.int64(), "processes"),
         _column("events", pa.int64(), "events of the log"),
@@ -99,11 +99,11 @@ EXECUTIONS = pa.schema(
 )
 
 
-def short(text: str) -> str:
+def shorten(text: str) -> str:
     """Return a name from a log in printable form: on one line and of bounded length."""
-    return printable(text if len(text) <= SHOWN else f"{text[: SHOWN - 15]}...{text[-12:]}")
+    return printable(text if len(text) <= MAX_DISPLAY_LENGTH else f"{text[: MAX_DISPLAY_LENGTH - 15]}...{text[-12:]}")
 
 
-def filled(columns: dict[str, pa.Array], rows: int) -> pa.Table:
+def events_from_columns(columns: dict[str, pa.Array], rows: int) -> pa.Table:
     """Build an `EVENTS` table from some of its columns, filling the others with nulls."""
     return pa.table([columns.get(field.name, pa.nulls(rows, field.type)) for field in EVENTS], schema=EVENTS)

@@ -1,9 +1,9 @@
 """The checkpoint folder of an exploration: its problem, and each breadth-first level, committed atomically.
 
-    exploration.json      the problem (model, readings, bounds, properties); resuming requires the same one
-    levels/00007.json     the commit record, written last: level 7 exists only if this file does
-    states/level=7/       one Parquet folder per level, here and in the other tables (see `tables`)
-    .writing/             uncommitted files, removed when the folder is opened
+exploration.json      the problem (model, readings, bounds, properties); resuming requires the same one
+levels/00007.json     the commit record, written last: level 7 exists only if this file does
+states/level=7/       one Parquet folder per level, here and in the other tables (see `tables`)
+.writing/             uncommitted files, removed when the folder is opened
 """
 
 from __future__ import annotations
@@ -17,20 +17,20 @@ from typing import IO, Any
 from ...errors import EnvironmentProblem, UsageError
 from ...formats.exploring import EXPLORATION, LEVEL
 from ...formats.parts import Format
-from ...portable import lock
+from ...portable import lock_file
 from ...version import TOOL
-from ..places import Place, entries, move, read_bytes, remove, write_text
+from ..places import StoragePath, list_entries, move, read_bytes, remove, write_text
 from .tables import TABLES
 
-MAKERS = {"tool", "digest"}
+MAY_DIFFER = {"tool", "digest"}
 """Fields that may differ when an exploration is resumed: the version of precede and the model's digest."""
 
-LARGEST = 16 * 2**20
+MAX_JSON_BYTES = 16 * 2**20
 """The size limit for a JSON file in the folder, in bytes."""
 
 
 @dataclass(frozen=True)
-class LevelMark:
+class LevelRecord:
     """The commit record of a level.
 
     `transitions` and `violations` come from expanding the previous level. `violations` maps a property bit to (high,
@@ -47,15 +47,15 @@ class LevelMark:
     written: int | None = None
 
 
-class Folder:
+class ExplorationFolder:
     """The folder of one exploration. A lock allows only one process at a time to write it."""
 
-    def __init__(self, path: Place) -> None:
+    def __init__(self, path: StoragePath) -> None:
         self.path = path
         self.uncommitted = path / ".writing"
         self._lock: IO[str] | None = None
 
-    def open(self, question: dict[str, Any]) -> list[LevelMark]:
+    def open(self, problem: dict[str, Any]) -> list[LevelRecord]:
         """Start or resume the exploration of `problem`, and return the records of the committed levels.
 
         Raises UsageError if the folder holds another problem or other files, and EnvironmentProblem if it is not
@@ -63,22 +63,22 @@ class Folder:
         """
         if self.path.exists() and not self.path.is_dir():
             raise UsageError(f"--out {self.path}: not a folder")
-        described = self.path / "exploration.json"
-        if not described.exists():
+        problem_file = self.path / "exploration.json"
+        if not problem_file.exists():
             if self.path.exists() and any(p.name != ".lock" for p in self.path.iterdir()):
                 raise UsageError(f"--out {self.path}: there are files there already; name a new folder")
             try:
                 self.path.mkdir(parents=True, exist_ok=True)
             except OSError as error:
                 raise EnvironmentProblem(f"--out {self.path}: cannot be written: {error.strerror}") from None
-        self._take()
-        if described.exists():
-            self._compare(read_question(self.path), question)
+        self._acquire_lock()
+        if problem_file.exists():
+            self._check_same_problem(read_problem(self.path), problem)
         else:
-            write_text(described, json.dumps(EXPLORATION.document(**question), indent=2) + "\n")
-        marks = level_marks(self.path)
-        self._tidy(len(marks))
-        return marks
+            write_text(problem_file, json.dumps(EXPLORATION.document(**problem), indent=2) + "\n")
+        records = read_level_records(self.path)
+        self._remove_uncommitted(len(records))
+        return records
 
     def close(self) -> None:
         """Remove uncommitted files and release the lock."""
@@ -87,130 +87,130 @@ class Folder:
                 remove(self.uncommitted)
             self._lock = None
 
-    def _take(self) -> None:
+    def _acquire_lock(self) -> None:
         file = self.path / ".lock"
         try:
             if isinstance(file, Path):
                 with ExitStack() as unless_locked:
                     opened = unless_locked.enter_context(file.open("w"))
-                    lock(opened.fileno())
+                    lock_file(opened.fileno())
                     unless_locked.pop_all()
                 self._lock = opened
             else:
-                self._lock = file.lease()
+                self._lock = file.acquire_lease()
         except BlockingIOError:
             killed = "" if isinstance(file, Path) else ", or was killed less than a minute ago"
             raise EnvironmentProblem(f"--out {self.path}: another exploration is writing there{killed}") from None
         except OSError as error:
             raise EnvironmentProblem(f"--out {self.path}: cannot be written: {error.strerror}") from None
 
-    def _compare(self, old: dict[str, Any], new: dict[str, Any]) -> None:
+    def _check_same_problem(self, old: dict[str, Any], new: dict[str, Any]) -> None:
         new = json.loads(json.dumps(EXPLORATION.document(**new)))
-        for name, value in _leaves(new).items():
-            before = _leaves(old).get(name)
-            if before != value and name not in MAKERS:
+        for name, value in _flatten(new).items():
+            before = _flatten(old).get(name)
+            if before != value and name not in MAY_DIFFER:
                 raise UsageError(
-                    f"--out {self.path}: this folder holds another exploration ({name} is {_short(before)} there, "
-                    f"{_short(value)} here); name another folder"
+                    f"--out {self.path}: this folder holds another exploration ({name} is {_shorten(before)} there, "
+                    f"{_shorten(value)} here); name another folder"
                 )
 
-    def _tidy(self, levels: int) -> None:
+    def _remove_uncommitted(self, levels: int) -> None:
         """Remove the files of uncommitted levels. The local tables of level k are committed with level k + 1."""
         remove(self.uncommitted)
         for name in TABLES:
-            for part in entries(self.path / name, "level=*"):
+            for part in list_entries(self.path / name, "level=*"):
                 number = part.name.removeprefix("level=")
                 kept = levels if name == "states" else levels - 1
                 if not number.isdigit() or int(number) >= kept:
                     remove(part)
 
-    def cut(self, marks: list[LevelMark], levels: int) -> list[LevelMark]:
+    def truncate(self, records: list[LevelRecord], levels: int) -> list[LevelRecord]:
         """Delete all but the first `levels` levels, and return the remaining records."""
-        for mark in reversed(marks[levels:]):  # newest first: a record counts only if all earlier ones exist
-            remove(self.path / "levels" / f"{mark.level:05d}.json")
-        self._tidy(levels)
-        return marks[:levels]
+        for record in reversed(records[levels:]):  # newest first: a record counts only if all earlier ones exist
+            remove(self.path / "levels" / f"{record.level:05d}.json")
+        self._remove_uncommitted(levels)
+        return records[:levels]
 
-    def writing(self, table: str) -> Place:
+    def make_staging_dir(self, table: str) -> StoragePath:
         """Create an empty, uncommitted folder for the next level of a table."""
         path = self.uncommitted / table
         remove(path)
         path.mkdir(parents=True)
         return path
 
-    def part(self, table: str, level: int) -> Place:
+    def level_path(self, table: str, level: int) -> StoragePath:
         """Return the folder that holds one level of a table."""
         return self.path / table / f"level={level}"
 
-    def commit(self, mark: LevelMark) -> None:
+    def commit(self, record: LevelRecord) -> None:
         """Move the staged tables into place, then commit the level by writing its record."""
         for table in TABLES:
             written = self.uncommitted / table
             if written.exists():
-                target = self.part(table, mark.level if table == "states" else mark.level - 1)
+                target = self.level_path(table, record.level if table == "states" else record.level - 1)
                 remove(target)
                 target.parent.mkdir(exist_ok=True)
                 move(written, target)
-        self.put(mark)
+        self.write_record(record)
 
-    def put(self, mark: LevelMark) -> None:
+    def write_record(self, record: LevelRecord) -> None:
         """Write the commit record of a level whose tables are already in place."""
         levels = self.path / "levels"
         levels.mkdir(exist_ok=True)
-        values = asdict(mark) | {"violations": {str(bit): list(hit) for bit, hit in mark.violations.items()}}
-        write_text(levels / f"{mark.level:05d}.json", json.dumps(LEVEL.document(**values)) + "\n")
+        values = asdict(record) | {"violations": {str(bit): list(hit) for bit, hit in record.violations.items()}}
+        write_text(levels / f"{record.level:05d}.json", json.dumps(LEVEL.document(**values)) + "\n")
 
 
-def read_question(path: Place) -> dict[str, Any]:
+def read_problem(path: StoragePath) -> dict[str, Any]:
     """Read the problem stored in a folder. Raises EnvironmentProblem if the folder holds no exploration."""
-    return _read(path / "exploration.json", EXPLORATION)
+    return _read_json(path / "exploration.json", EXPLORATION)
 
 
-def level_marks(path: Place) -> list[LevelMark]:
+def read_level_records(path: StoragePath) -> list[LevelRecord]:
     """Read the records of the committed levels, from level 0 on."""
-    marks: list[LevelMark] = []
-    while (file := path / "levels" / f"{len(marks):05d}.json").exists():
-        values = _read(file, LEVEL)
+    records: list[LevelRecord] = []
+    while (file := path / "levels" / f"{len(records):05d}.json").exists():
+        values = _read_json(file, LEVEL)
         try:
             violations = {int(bit): (int(h), int(low), int(a)) for bit, (h, low, a) in values["violations"].items()}
-            mark = LevelMark(
+            record = LevelRecord(
                 int(values["level"]), int(values["states"]), int(values["transitions"]), violations,
                 str(values["digest"]), float(values["seconds"]),
                 None if values.get("written") is None else int(values["written"]),
             )  # fmt: skip
         except (KeyError, TypeError, ValueError, AttributeError):
             raise EnvironmentProblem(f"{file}: damaged; explore into a new folder") from None
-        if mark.level != len(marks) or mark.states < 0 or not all(0 <= bit < 31 for bit in violations):
+        if record.level != len(records) or record.states < 0 or not all(0 <= bit < 31 for bit in violations):
             raise EnvironmentProblem(f"{file}: damaged; explore into a new folder")
-        marks.append(mark)
-    return marks
+        records.append(record)
+    return records
 
 
-def _read(path: Place, format: Format) -> dict[str, Any]:
+def _read_json(path: StoragePath, format: Format) -> dict[str, Any]:
     """Read a JSON file of the given format. Raises EnvironmentProblem for another format or version."""
     try:
-        value = json.loads(read_bytes(path, "exploration", LARGEST))
+        value = json.loads(read_bytes(path, "exploration", MAX_JSON_BYTES))
     except (ValueError, RecursionError):
         value = None
     if not isinstance(value, dict) or value.get("format") != format.name:
         raise EnvironmentProblem(f"{path}: not a file that `precede explore` wrote")
     if value.get("version") != format.version:
-        writer = _short(value.get("tool", "another version of precede"))
+        writer = _shorten(value.get("tool", "another version of precede"))
         raise EnvironmentProblem(f"{path}: written by {writer}, whose folders {TOOL} does not read")
     return value
 
 
-def _leaves(value: dict[str, Any]) -> dict[str, Any]:
+def _flatten(value: dict[str, Any]) -> dict[str, Any]:
     """Flatten nested objects into one dict with dotted names."""
     found: dict[str, Any] = {}
     for name, part in value.items():
         if isinstance(part, dict):
-            found |= {f"{name}.{inner}": leaf for inner, leaf in _leaves(part).items()}
+            found |= {f"{name}.{inner}": leaf for inner, leaf in _flatten(part).items()}
         else:
             found[name] = part
     return found
 
 
-def _short(value: Any) -> str:
+def _shorten(value: Any) -> str:
     text = json.dumps(value)
     return text if len(text) <= 60 else text[:57] + "..."

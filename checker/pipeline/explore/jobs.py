@@ -8,23 +8,23 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
-from ...engine.limits import Watch
+from ...engine.limits import LimitMonitor
 from ...errors import EnvironmentProblem
 from ...portable import set_alarm
 from ..session import JobTag
-from ..workers import PATIENCE, has_no_worker, in_one_line, waiting_text
-from .shuffle import Expansion, Share
+from ..workers import NO_WORKER_SECONDS, has_no_worker, no_worker_message, summarise_spark_error
+from .shuffle import Expansion, TaskFiles
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-TICK = 0.25
+POLL_SECONDS = 0.25
 """The interval between two checks of the limits while a job runs."""
 
-AFTERWARDS = 10.0
+GRACE_SECONDS = 10.0
 """The minimum time after a job before the time limit may abort a model call."""
 
-SETTINGS = {
+SPARK_SETTINGS = {
     "spark.driver.maxResultSize": "0",
     "spark.shuffle.compress": "false",
     "spark.broadcast.compress": "false",
@@ -39,7 +39,7 @@ class Jobs:
     def __init__(
         self,
         start: Callable[[], SparkSession],
-        watch: Watch,
+        watch: LimitMonitor,
         on_tick: Callable[[int, int], None] | None = None,
         on_waiting: Callable[[str], None] | None = None,
     ) -> None:
@@ -53,7 +53,7 @@ class Jobs:
     def session(self) -> SparkSession:
         """The session, started on first use."""
         if self._session is None:
-            with limit_only_asks():
+            with suspend_alarm():
                 self._session = self._start()
         return self._session
 
@@ -70,7 +70,7 @@ class Jobs:
         context = self.session.sparkContext
         return self._run(lambda: context.parallelize(shares, len(shares)).flatMap(task).collect())
 
-    def shuffle(self, shares: list[Share], expansion: Expansion) -> list[Any] | None:
+    def shuffle(self, shares: list[TaskFiles], expansion: Expansion) -> list[Any] | None:
         """Scatter each share, then gather each partition. Return the gathered items; None if cancelled."""
         context = self.session.sparkContext
 
@@ -105,13 +105,13 @@ class Jobs:
                 failed.append(error)
 
         job = threading.Thread(target=work, daemon=True)
-        ticker = threading.Thread(target=self._tick, args=(over, stopped, tag), daemon=True)
-        with limit_only_asks():
+        ticker = threading.Thread(target=self._monitor_job, args=(over, stopped, tag), daemon=True)
+        with suspend_alarm():
             job.start()
             ticker.start()
             try:
                 while job.is_alive():
-                    job.join(TICK)
+                    job.join(POLL_SECONDS)
             except BaseException:
                 tag.cancel()
                 raise
@@ -123,21 +123,21 @@ class Jobs:
         if stopped:
             return None
         if isinstance(failed[0], PySparkException | Py4JError | OSError):
-            raise EnvironmentProblem(in_one_line(failed[0])) from None
+            raise EnvironmentProblem(summarise_spark_error(failed[0])) from None
         raise failed[0]
 
-    def _tick(self, over: threading.Event, stopped: list[bool], tag: JobTag) -> None:
+    def _monitor_job(self, over: threading.Event, stopped: list[bool], tag: JobTag) -> None:
         context = self.session.sparkContext
-        alone = 0.0
-        while not over.wait(TICK):
+        seconds_without_worker = 0.0
+        while not over.wait(POLL_SECONDS):
             with suppress(Exception):  # the Java process may be gone; the thread that waits for the job reports that
-                alone = alone + TICK if has_no_worker(context) else 0.0
-                if self.watch.interrupted():
+                seconds_without_worker = seconds_without_worker + POLL_SECONDS if has_no_worker(context) else 0.0
+                if self.watch.is_interrupted():
                     stopped.append(True)
                     tag.cancel()
-                elif alone >= PATIENCE:
+                elif seconds_without_worker >= NO_WORKER_SECONDS:
                     if self.on_waiting is not None:
-                        self.on_waiting(waiting_text(context))
+                        self.on_waiting(no_worker_message(context))
                 elif self.on_tick is not None:
                     tracker = context.statusTracker()
                     stages = [tracker.getStageInfo(stage) for stage in tracker.getActiveStageIds()]
@@ -146,7 +146,7 @@ class Jobs:
 
 
 @contextmanager
-def limit_only_asks() -> Iterator[None]:
+def suspend_alarm() -> Iterator[None]:
     """Suspend the alarm that aborts hanging model calls. At the time limit, a Spark job is cancelled instead."""
     if threading.current_thread() is not threading.main_thread():
         yield
@@ -157,4 +157,4 @@ def limit_only_asks() -> Iterator[None]:
         yield
     finally:
         if left:
-            set_alarm(max(AFTERWARDS, left - (time.monotonic() - begun)))
+            set_alarm(max(GRACE_SECONDS, left - (time.monotonic() - begun)))

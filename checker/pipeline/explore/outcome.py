@@ -11,47 +11,47 @@ import numpy as np
 
 from ...bounds import Bounds
 from ...calls import ModelCalls
-from ...coverage import settled
+from ...coverage import downgrade_vacuous
 from ...engine.compiled import compilation_notes
-from ...engine.covered import judged_in, refuses_sends
+from ...engine.covered import count_events, may_have_refused_send
 from ...engine.decoding import Decoder
-from ...engine.explore import MINIMALITY_NEEDS_FACTS, judged_result, never_delivered
+from ...engine.explore import MINIMALITY_NEEDS_FACTS, build_delivery_lasso_result, build_property_result
 from ...engine.fair_cycles import find_lasso
-from ...engine.limits import BrokenOff, Limits, Watch
-from ...engine.property_bits import UserJudge, bits_of
+from ...engine.limits import Aborted, LimitMonitor, Limits
+from ...engine.property_bits import PropertyMonitor, assign_bits
 from ...engine.space import StateSpace
-from ...engine.visited import half_of, refill_rows
+from ...engine.visited import half_of, rehash_states
 from ...errors import ModelError
-from ...loading.digest import digest_of, named
+from ...loading.digest import model_digest, model_result_fields
 from ...portable import peak_memory
-from ...properties import AT_RISK, UserProperty, name_of, require_local
-from ...question import Question
+from ...properties import FAULT_PROPERTIES, UserProperty, property_name, require_local
+from ...question import Problem
 from ...result import PropertyResult, Result
 from ...scenario import Scenario
 from ...trace.values import encode
-from ..places import Place
-from ..session import IN_ONE_PROCESS, check_options, resolve_master, spark_session
+from ..places import StoragePath
+from ..session import SINGLE_JVM_MASTER, check_options, resolve_master, spark_session
 from .findings import read_states
-from .folder import Folder, read_question
-from .jobs import SETTINGS, Jobs
-from .levels import complete_levels
-from .names import collision_probability, names_of_rows
-from .rows import lay_out
-from .search import FEW, SparkSearch
+from .folder import ExplorationFolder, read_problem
+from .jobs import SPARK_SETTINGS, Jobs
+from .levels import verify_levels
+from .names import collision_probability, fingerprint_states
+from .rows import batch_to_vectors
+from .search import MAX_DRIVER_STATES, SparkSearch
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-MOST_IN_CYCLES = 5_000_000
+MAX_CYCLE_SEARCH_STATES = 5_000_000
 """The most states in which to search for fair cycles; that search runs in the driver's memory."""
 
-LOST = "{}: states of level {} were lost when it was written, so the search went on from the level before"
+LOST_LEVEL_NOTE = "{}: states of level {} were lost when it was written, so the search went on from the level before"
 
-NOT_SEARCHED = f"fair cycles are searched among {MOST_IN_CYCLES:,} states at most"
+CYCLES_SKIPPED_NOTE = f"fair cycles are searched among {MAX_CYCLE_SEARCH_STATES:,} states at most"
 """Explains why Delivery stays undecided in a large state graph that may have cycles."""
 
 
-def question_of(
+def describe_problem(
     calls: ModelCalls,
     bounds: Bounds,
     properties: tuple[str | UserProperty, ...],
@@ -63,24 +63,27 @@ def question_of(
         "model": calls.loaded.name,
         "readings": calls.loaded.readings,
         "settings": {name: encode(value) for name, value in sorted(calls.loaded.settings.items())},
-        "digest": digest_of(calls.loaded.model),
+        "digest": model_digest(calls.loaded.model),
         "bounds": bounds.as_json(),
         "scenario": scenario.text if scenario else None,
-        "properties": [name_of(p) for p in properties],
+        "properties": [property_name(p) for p in properties],
         "to_the_end": to_the_end,
     }
 
 
-def with_stored_properties(problem: Question, out: Place) -> tuple[Question, tuple[str, ...]]:
+def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem, tuple[str, ...]]:
     """Return the problem with the properties of the exploration to resume, and a note if defaults are missing.
 
     Before version 0.2.0, faults did not add Delivery and Integrity to the default properties.
     """
     if not (out / "exploration.json").is_file():
         return problem, ()
-    begun = read_question(out).get("properties")
-    names = [name_of(item) for item in problem.properties]
-    if not isinstance(begun, list) or [name for name in names if name in begun or name not in AT_RISK] != begun:
+    begun = read_problem(out).get("properties")
+    names = [property_name(item) for item in problem.properties]
+    if (
+        not isinstance(begun, list)
+        or [name for name in names if name in begun or name not in FAULT_PROPERTIES] != begun
+    ):
         return problem, ()
     left = [name for name in names if name not in begun]
     kept = tuple(item for item, name in zip(problem.properties, names, strict=True) if name in begun)
@@ -92,14 +95,14 @@ def explore_on_spark(
     calls: ModelCalls,
     bounds: Bounds,
     properties: tuple[str | UserProperty, ...],
-    out: Place,
+    out: StoragePath,
     *,
     master: str | None = None,
     memory: int = 2 * 2**30,
     limits: Limits | None = None,
     scenario: Scenario | None = None,
     to_the_end: bool = False,
-    few: int = FEW,
+    few: int = MAX_DRIVER_STATES,
     start: Callable[[], AbstractContextManager[SparkSession]] | None = None,
     on_progress: Callable[[str], None] | None = None,
     on_waiting: Callable[[str], None] | None = None,
@@ -113,62 +116,62 @@ def explore_on_spark(
     """
     check_options(master, memory)
     require_local(properties, "`precede explore`")
-    judged = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
-    bits = bits_of(judged)
-    folder = Folder(out)
+    checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
+    bits = assign_bits(checked)
+    folder = ExplorationFolder(out)
     try:
-        marks = folder.open(question_of(calls, bounds, properties, scenario, to_the_end))
-        with ExitStack() as opened, Watch(limits or Limits(), None) as watch:
+        records = folder.open(describe_problem(calls, bounds, properties, scenario, to_the_end))
+        with ExitStack() as opened, LimitMonitor(limits or Limits(), None) as watch:
             try:
-                space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in judged)
+                space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
                 decoder = Decoder(space)
                 wanted = [] if to_the_end else list(bits.values())
-                written = len(marks)
-                marks = complete_levels(folder, marks, space.graded)
-                lost = (LOST.format(out, len(marks)),) if len(marks) < written else ()
-                run = SparkSearch(space, decoder, UserJudge(decoder, judged), watch, wanted, folder, bits, few)
-                run.tell = on_progress
-                run.writes_small_levels = start is None and bool(IN_ONE_PROCESS.fullmatch(resolve_master(master)))
-                begin = start or (lambda: spark_session("explore", master, memory, SETTINGS))
-                jobs = Jobs(lambda: opened.enter_context(begin()), watch, run.tick, on_waiting)
-                run.judge_initial_state()
-                run.restore(marks)
-                run.run_on(jobs)
-            except BrokenOff:
+                written = len(records)
+                records = verify_levels(folder, records, space.graded)
+                lost = (LOST_LEVEL_NOTE.format(out, len(records)),) if len(records) < written else ()
+                run = SparkSearch(space, decoder, PropertyMonitor(decoder, checked), watch, wanted, folder, bits, few)
+                run.on_progress = on_progress
+                run.writes_small_levels = start is None and bool(SINGLE_JVM_MASTER.fullmatch(resolve_master(master)))
+                begin = start or (lambda: spark_session("explore", master, memory, SPARK_SETTINGS))
+                jobs = Jobs(lambda: opened.enter_context(begin()), watch, run.report_progress, on_waiting)
+                run.check_initial_state()
+                run.restore(records)
+                run.run_with_jobs(jobs)
+            except Aborted:
                 raise ModelError(f"{calls.loaded.name}: a call does not return") from None
             lasso = None
             remark = ""
             watch.finished = True
-            if run.complete and "Delivery" in bits and bits["Delivery"] not in run.hits and not space.graded:
-                if run.states <= MOST_IN_CYCLES:
-                    lasso = lasso_of(run)
+            if run.complete and "Delivery" in bits and bits["Delivery"] not in run.violations and not space.graded:
+                if run.states <= MAX_CYCLE_SEARCH_STATES:
+                    lasso = find_undelivered_lasso(run)
                 else:
-                    remark = NOT_SEARCHED
+                    remark = CYCLES_SKIPPED_NOTE
             run.find_paths()
             results = [
-                judged_result(run, name, bits[name])
+                build_property_result(run, name, bits[name])
                 if name in bits
                 else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
-                for name in map(name_of, properties)
+                for name in map(property_name, properties)
             ]
     finally:
         folder.close()
     if lasso is not None:
-        results = [never_delivered(run, *lasso) if p.name == "Delivery" else p for p in results]
+        results = [build_delivery_lasso_result(run, *lasso) if p.name == "Delivery" else p for p in results]
     if remark:
         results = [
             PropertyResult("Delivery", "incomplete", note=remark) if p.name == "Delivery" else p for p in results
         ]
-    judged_there = judged_in(space, space.locals.reached[: int(space.locals.size[0])] != 0)
+    coverage = count_events(space, space.locals.reached[: int(space.locals.size[0])] != 0)
     stopped = None if run.complete else watch.reason or "every requested property is decided"
     return Result(
         engine="spark",
         search="bfs",
-        **named(calls.loaded),
+        **model_result_fields(calls.loaded),
         bounds=bounds,
         complete=run.complete,
         stopped=stopped,
-        properties=settled(results, properties, judged_there, calls.model),
+        properties=downgrade_vacuous(results, properties, coverage, calls.model),
         distinct_states=run.states,
         transitions=run.transitions,
         depth=run.depth,
@@ -179,14 +182,14 @@ def explore_on_spark(
         labels=calls.labels(),
         shortest=True,
         scenario=scenario.name if scenario else None,
-        notes=(*compilation_notes(), *lost, *run_notes(run)),
-        judged=judged_there,
+        notes=(*compilation_notes(), *lost, *result_notes(run)),
+        judged=coverage,
         exhaustive=run.complete,
-        refuses_sends=refuses_sends(space),
+        refuses_sends=may_have_refused_send(space),
     )
 
 
-def run_notes(run: SparkSearch) -> tuple[str, ...]:
+def result_notes(run: SparkSearch) -> tuple[str, ...]:
     """Return the caveats that accompany the result: hash collisions, memory measurement and resumption."""
     chance = collision_probability(run.states)
     notes: tuple[str, ...] = (
@@ -198,27 +201,31 @@ def run_notes(run: SparkSearch) -> tuple[str, ...]:
     return notes
 
 
-def lasso_of(run: SparkSearch) -> tuple[list[int], list[int]] | None:
+def find_undelivered_lasso(run: SparkSearch) -> tuple[list[int], list[int]] | None:
     """Return the actions that lead to a fair cycle without delivery, and those of the cycle; None if there is none."""
     space, head = run.space, run.space.system.head
-    halves = [run.new_rows(run.states), run.new_rows(run.states)]
+    halves = [run.new_store(run.states), run.new_store(run.states)]
     levels: list[list[int]] = [[], []]
     for level in range(len(run.sizes)):
         for batch in read_states(run.folder, level):
-            for row in lay_out(batch, space, len(run.initial)):
+            for row in batch_to_vectors(batch, space, len(run.initial)):
                 half = int(half_of(row, head))
                 number = int(halves[half].size[0])
                 halves[half].row[number] = row
                 halves[half].size[0] += 1
                 levels[half].append(level)
     for rows in halves:
-        refill_rows(rows.table, rows, head)
+        rehash_states(rows.table, rows, head)
     found = find_lasso(run, halves, split=True)
     if found is None:
         return None
     half, number = found.start & 1, found.start >> 1
     row = halves[half].row[number]
-    high, low = names_of_rows(row[None], space, run.names.locals, run.names.packets)[0].view(np.int64).tolist()
+    high, low = (
+        fingerprint_states(row[None], space, run.fingerprints.locals, run.fingerprints.packets)[0]
+        .view(np.int64)
+        .tolist()
+    )
     goal = (high, low), levels[half][number]
     run.find_paths([goal])
     return run.paths[goal], found.actions

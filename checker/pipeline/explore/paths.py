@@ -9,26 +9,26 @@ import numpy as np
 import pyarrow as pa
 
 from ...errors import EnvironmentProblem
-from .worker import predecessors
+from .worker import make_predecessor_task
 
-Name = tuple[int, int]
+Fingerprint = tuple[int, int]
 
 
-def paths_to(
-    wanted: set[tuple[Name, int]], collect: Callable[[int, Any], pa.Table | None]
-) -> dict[tuple[Name, int], list[int]]:
+def find_paths_to(
+    wanted: set[tuple[Fingerprint, int]], collect: Callable[[int, Any], pa.Table | None]
+) -> dict[tuple[Fingerprint, int], list[int]]:
     """Return the actions from the initial state to each wanted (fingerprint, level). `collect` runs a `worker` task on
     a level and returns its output.
 
     Reads the levels one by one, backwards. Among several predecessors it takes the smallest fingerprint, so the run
     does not depend on the number of workers.
     """
-    here = {goal: goal[0] for goal in wanted}
-    actions: dict[tuple[Name, int], list[int]] = {goal: [] for goal in wanted}
+    current = {goal: goal[0] for goal in wanted}
+    actions: dict[tuple[Fingerprint, int], list[int]] = {goal: [] for goal in wanted}
     for number in range(max((level for _, level in wanted), default=0), 0, -1):
         goals = [goal for goal in sorted(wanted) if goal[1] >= number]
-        targets = np.array([here[goal] for goal in goals], np.int64).view(np.uint64)
-        found = collect(number - 1, lambda level, targets=targets: predecessors(level, targets))
+        targets = np.array([current[goal] for goal in goals], np.int64).view(np.uint64)
+        found = collect(number - 1, lambda level, targets=targets: make_predecessor_task(level, targets))
         if found is None:
             raise EnvironmentProblem("interrupted while the counterexample was put together; run the command again")
         rows = [found.column(name).to_numpy() for name in ("target", "high", "low", "action")]
@@ -37,7 +37,7 @@ def paths_to(
         _, firsts = np.unique(rows[0][order], return_index=True)
         if len(firsts) != len(goals):
             raise EnvironmentProblem("a state has no predecessor: the folder was changed or damaged")
-        for goal, place in zip(goals, order[firsts].tolist(), strict=True):
-            here[goal] = int(rows[1][place]), int(rows[2][place])
-            actions[goal].insert(0, int(rows[3][place]))
+        for goal, index in zip(goals, order[firsts].tolist(), strict=True):
+            current[goal] = int(rows[1][index]), int(rows[2][index])
+            actions[goal].insert(0, int(rows[3][index]))
     return actions

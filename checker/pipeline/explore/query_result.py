@@ -11,11 +11,11 @@ from typing import Any
 import pyarrow as pa
 from rich.text import Text
 
-from ...files import spreadsheet_text
+from ...files import escape_csv_formula
 from ...formats.exploring import QUERY
-from ...report import aligned
+from ...report import format_table
 from ...result import JobResult
-from .querying import cell, first_rows
+from .querying import first_rows, format_cell
 
 
 class QueryResult(JobResult):
@@ -34,7 +34,9 @@ class QueryResult(JobResult):
         """Return the rows in aligned columns, with numbers to the right."""
         columns = range(len(self.columns))
         numeric = [i for i in columns if all(isinstance(row[i], int | float | None) for row in self.rows)]
-        return aligned([[Text(cell(value)) for value in row] for row in (self.columns, *self.rows)], right=numeric)
+        return format_table(
+            [[Text(format_cell(value)) for value in row] for row in (self.columns, *self.rows)], right=numeric
+        )
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede query`. Values that JSON cannot represent become strings."""
@@ -45,7 +47,13 @@ class QueryResult(JobResult):
         """Return the rows as CSV with a header. Strings that a spreadsheet would run as formulas are escaped."""
 
         def encode(value: object) -> str:
-            return "" if value is None else cell(value) if isinstance(value, Number) else spreadsheet_text(cell(value))
+            return (
+                ""
+                if value is None
+                else format_cell(value)
+                if isinstance(value, Number)
+                else escape_csv_formula(format_cell(value))
+            )
 
         out = io.StringIO()
         csv.writer(out, lineterminator="\n").writerows(map(encode, row) for row in (self.columns, *self.rows))

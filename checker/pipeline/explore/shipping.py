@@ -12,17 +12,17 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from ...engine.arrays import FULL, Array, Map, new_table, pair_key, place_of, refill, reserve_map
+from ...engine.arrays import MAX_LOAD, Array, IntMap, find_slot, new_hash_index, pair_key, rehash, reserve_map
 from ...engine.compiled import kernel
-from ...engine.enabled_actions import Script, System
+from ...engine.enabled_actions import ScenarioMasks, SystemConfig
 from ...engine.search import expansion_arguments
 from ...engine.space import StateSpace
 from ...engine.storage import Storage
 from ...version import TOOL
 from ..workers import check_version
-from .names import LocalNames, Names
+from .names import Fingerprints, LocalFingerprints
 
-SENT = {
+REPLICATED_FIELDS = {
     "pasts": ("owner", "own", "known"),
     "sends": ("sender", "number"),
     "held": ("event", "rest"),
@@ -36,21 +36,21 @@ SENT = {
 }
 """The arrays that the expansion kernels read, by struct of arrays. All other arrays stay empty in workers."""
 
-CHANGING = ("sends", "internal", "fault", "flags")
+MUTABLE_FIELDS = ("sends", "internal", "fault", "flags")
 """The arrays of `locals` whose entries change when their steps are computed."""
 
 
-class Addition(NamedTuple):
+class Update(NamedTuple):
     """The changes since the previous update. `pairs` (k, 2) are (local state, packet), and `first_steps` their first
     receive steps. `changed` lists older local states, and `changes` holds their new `MUTABLE_FIELDS`."""
 
     columns: dict[str, dict[str, Array]]
     pairs: Array
-    steps_of: Array
+    first_steps: Array
     changed: Array
     changes: dict[str, Array]
-    local_names: Array
-    packet_names: Array
+    local_fingerprints: Array
+    packet_fingerprints: Array
     reached: tuple[Array, Array]
     """Local states and packets that were reached for the first time."""
 
@@ -61,48 +61,48 @@ class Setting(NamedTuple):
 
     processes: int
     words: int
-    system: System
-    script: Script
+    system: SystemConfig
+    script: ScenarioMasks
     tool: str = TOOL
 
 
-class Shipper:
+class UpdateBuilder:
     """Builds the successive updates of one state space."""
 
-    def __init__(self, space: StateSpace, names: LocalNames) -> None:
+    def __init__(self, space: StateSpace, fingerprints: LocalFingerprints) -> None:
         self.space = space
-        self.names = names
-        self._sizes = dict.fromkeys(SENT, 0)
-        self._named = (0, 0)
+        self.fingerprints = fingerprints
+        self._sizes = dict.fromkeys(REPLICATED_FIELDS, 0)
+        self._fingerprints_sent = (0, 0)
 
-    def addition(self, pairs: Array, asked: Array, reached: tuple[Array, Array]) -> Addition:
+    def next_update(self, pairs: Array, expanded: Array, reached: tuple[Array, Array]) -> Update:
         """Return the next update. Since the previous one, the driver computed the receive steps of `pairs` (local
         state, packet) and other steps of the local states `expanded`, and first `reached` some local states and
         packets."""
         space = self.space
         known = self._sizes["locals"]
         columns: dict[str, dict[str, Array]] = {}
-        for name, fields in SENT.items():
-            bundle: Any = getattr(space, name)
-            begin, end = self._sizes[name], int(bundle.size[0])
-            columns[name] = {field: getattr(bundle, field)[begin:end].copy() for field in fields}
+        for name, fields in REPLICATED_FIELDS.items():
+            arrays: Any = getattr(space, name)
+            begin, end = self._sizes[name], int(arrays.size[0])
+            columns[name] = {field: getattr(arrays, field)[begin:end].copy() for field in fields}
             self._sizes[name] = end
-        changed = np.unique(asked[asked < known]).astype(np.int32)
-        steps_of = np.zeros(len(pairs), np.int32)
-        look_up(space.known_steps.keys, space.known_steps.values, pairs, steps_of)
-        self.names.update()
-        first, second = self._named
-        self._named = int(self.names.locals.size[0]), int(self.names.packets.size[0])
-        return Addition(
-            columns, pairs, steps_of, changed,
-            {field: getattr(space.locals, field)[changed] for field in CHANGING},
-            self.names.locals.lanes[first : self._named[0]].copy(),
-            self.names.packets.lanes[second : self._named[1]].copy(),
+        changed = np.unique(expanded[expanded < known]).astype(np.int32)
+        first_steps = np.zeros(len(pairs), np.int32)
+        look_up_steps(space.known_steps.keys, space.known_steps.values, pairs, first_steps)
+        self.fingerprints.update()
+        first, second = self._fingerprints_sent
+        self._fingerprints_sent = int(self.fingerprints.locals.size[0]), int(self.fingerprints.packets.size[0])
+        return Update(
+            columns, pairs, first_steps, changed,
+            {field: getattr(space.locals, field)[changed] for field in MUTABLE_FIELDS},
+            self.fingerprints.locals.lanes[first : self._fingerprints_sent[0]].copy(),
+            self.fingerprints.packets.lanes[second : self._fingerprints_sent[1]].copy(),
             reached,
         )  # fmt: skip
 
 
-class Known(Storage):
+class Replica(Storage):
     """A worker's copy of the local objects. `local_names` and `packet_names` hold their fingerprints."""
 
     def __init__(self, setting: Setting) -> None:
@@ -110,40 +110,45 @@ class Known(Storage):
         check_version(setting.tool)
         super().__init__(setting.processes, setting.words)
         self.processes, self.system, self.script = setting.processes, setting.system, setting.script
-        self.local_names = Names(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
-        self.packet_names = Names(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
+        self.local_names = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
+        self.packet_names = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
         self.reached = np.zeros(0, np.uint8), np.zeros(0, np.uint8)
         self.applied = 0
-        for name in SENT:
-            bundle: Any = getattr(self, name)
-            bundle.size[0] = 0
+        for name in REPLICATED_FIELDS:
+            arrays: Any = getattr(self, name)
+            arrays.size[0] = 0
 
-    def apply(self, addition: Addition) -> None:
+    def apply(self, update: Update) -> None:
         """Apply the next update."""
-        for name, columns in addition.columns.items():
-            bundle: Any = getattr(self, name)
-            begin = int(bundle.size[0])
-            grown = {field: extended(getattr(bundle, field), begin, column) for field, column in columns.items()}
-            setattr(self, name, bundle._replace(**grown))
-            bundle.size[0] = begin + len(next(iter(columns.values())))
-        for marks, bundle, new in zip(self.reached, (self.locals, self.packets), addition.reached, strict=True):
-            size = int(bundle.size[0])  # type: ignore[attr-defined]
-            put(bundle.reached, size, np.zeros(0, np.uint8))  # type: ignore[attr-defined]
-            put(marks, size, np.zeros(0, np.uint8))
+        for name, columns in update.columns.items():
+            arrays: Any = getattr(self, name)
+            begin = int(arrays.size[0])
+            grown = {
+                field: write_or_reallocate(getattr(arrays, field), begin, column) for field, column in columns.items()
+            }
+            setattr(self, name, arrays._replace(**grown))
+            arrays.size[0] = begin + len(next(iter(columns.values())))
+        for marks, arrays, new in zip(self.reached, (self.locals, self.packets), update.reached, strict=True):
+            size = int(arrays.size[0])  # type: ignore[attr-defined]
+            write_or_resize(arrays.reached, size, np.zeros(0, np.uint8))  # type: ignore[attr-defined]
+            write_or_resize(marks, size, np.zeros(0, np.uint8))
             marks[new] = 1
-        for field, column in addition.changes.items():
-            getattr(self.locals, field)[addition.changed] = column
-        self.known_steps: Map = reserve_map(self.known_steps, len(addition.pairs))
-        enter(self.known_steps.keys, self.known_steps.values, addition.pairs, addition.steps_of)
-        self.known_steps.size[0] += len(addition.pairs)
-        if len(addition.columns["joints"]["first"]):
+        for field, column in update.changes.items():
+            getattr(self.locals, field)[update.changed] = column
+        self.known_steps: IntMap = reserve_map(self.known_steps, len(update.pairs))
+        insert_steps(self.known_steps.keys, self.known_steps.values, update.pairs, update.first_steps)
+        self.known_steps.size[0] += len(update.pairs)
+        if len(update.columns["joints"]["first"]):
             size = int(self.joints.size[0])
-            table = new_table(int(size / FULL) + 1)
-            refill(table, self.joints.hash, size)
+            table = new_hash_index(int(size / MAX_LOAD) + 1)
+            rehash(table, self.joints.hash, size)
             self.joints = self.joints._replace(table=table)
         self.local_names, self.packet_names = (
-            Names(extended(names.lanes, int(names.size[0]), more), names.size + len(more))
-            for names, more in ((self.local_names, addition.local_names), (self.packet_names, addition.packet_names))
+            Fingerprints(write_or_reallocate(names.lanes, int(names.size[0]), more), names.size + len(more))
+            for names, more in (
+                (self.local_names, update.local_fingerprints),
+                (self.packet_names, update.packet_fingerprints),
+            )
         )
         self.applied += 1
 
@@ -152,36 +157,36 @@ class Known(Storage):
         return expansion_arguments(self, self, worker)
 
 
-class Here:
+class DriverContext:
     """Stands in for `worker.WorkerContext` when the driver processes a level itself."""
 
-    def __init__(self, space: StateSpace, names: LocalNames, room: Any) -> None:
-        self._space, self._names = space, names
+    def __init__(self, space: StateSpace, fingerprints: LocalFingerprints, room: Any) -> None:
+        self._space, self._fingerprints = space, fingerprints
         self.room = room
 
-    def open(self) -> Seen:
+    def open(self) -> DriverView:
         """Return a view of the driver's local objects."""
-        return Seen(self._space, self._names)
+        return DriverView(self._space, self._fingerprints)
 
 
-class Seen:
+class DriverView:
     """The driver's local objects, with the interface of `Replica` and separate `reached` marks."""
 
-    def __init__(self, space: StateSpace, names: LocalNames) -> None:
+    def __init__(self, space: StateSpace, fingerprints: LocalFingerprints) -> None:
         self.space = space
         self.processes, self.system, self.script = space.processes, space.system, space.script
         self.pasts = space.pasts
         self.reached = space.locals.reached, space.packets.reached
         self.locals = space.locals._replace(reached=np.zeros_like(space.locals.reached))
         self.packets = space.packets._replace(reached=np.zeros_like(space.packets.reached))
-        self.local_names, self.packet_names = names.locals, names.packets
+        self.local_names, self.packet_names = fingerprints.locals, fingerprints.packets
 
     def tables(self, worker: Any) -> tuple[Any, ...]:
         """Return the arguments of the expansion kernels, like `Replica.tables`."""
         return expansion_arguments(self.space, self, worker)
 
 
-def extended(array: Array, begin: int, column: Array) -> Array:
+def write_or_reallocate(array: Array, begin: int, column: Array) -> Array:
     """Write `column` at index `begin` and return the array. If too short, move it to a new one (with huge pages)."""
     end = begin + len(column)
     if len(array) < end:
@@ -191,7 +196,7 @@ def extended(array: Array, begin: int, column: Array) -> Array:
     return array
 
 
-def put(array: Array, begin: int, column: Array) -> None:
+def write_or_resize(array: Array, begin: int, column: Array) -> None:
     """Write `column` at index `begin`, enlarging the array in place if necessary."""
     end = begin + len(column)
     if len(array) < end:
@@ -200,17 +205,17 @@ def put(array: Array, begin: int, column: Array) -> None:
 
 
 @kernel
-def look_up(keys, values, pairs, found):
+def look_up_steps(keys, values, pairs, found):
     """Write the first step of each (local state, packet) pair into `found`. Every pair must be in the map."""
     for index in range(len(pairs)):
-        found[index] = values[place_of(keys, pair_key(pairs[index, 0], pairs[index, 1]))]
+        found[index] = values[find_slot(keys, pair_key(pairs[index, 0], pairs[index, 1]))]
 
 
 @kernel
-def enter(keys, values, pairs, found):
+def insert_steps(keys, values, pairs, first_steps):
     """Insert the first step of each (local state, packet) pair into a hash map that has enough capacity."""
     for index in range(len(pairs)):
         key = pair_key(pairs[index, 0], pairs[index, 1])
-        place = place_of(keys, key)
-        keys[place] = key
-        values[place] = found[index]
+        slot = find_slot(keys, key)
+        keys[slot] = key
+        values[slot] = first_steps[index]

@@ -22,35 +22,35 @@ import pyarrow as pa
 
 from ...engine.arrays import Array, mix
 from ...engine.compiled import inlined, kernel, prefetch
-from ..places import Place
-from .names import names_of_rows
-from .rows import lay_out, take_apart
-from .shipping import Known
-from .state_files import ROWS_A_BATCH, batches_in, write_states
-from .worker import Findings, expanded
+from ..places import StoragePath
+from .names import fingerprint_states
+from .rows import batch_to_vectors, vectors_to_batch
+from .shipping import Replica
+from .state_files import BATCH_ROWS, read_state_batches, write_states
+from .worker import Survey, expand_batches
 
 BYTES_AT_ONCE = 8 * 2**20
 """A task passes its blocks to Spark when their total size reaches this many bytes."""
 
-NEIGHBOURS = 16
+LOCALS_PER_CACHE_LINE = 16
 """This many consecutive local states map to the same partition, because they share a cache line."""
 
 NEW, EARLIER = 1, -1
 """The sign of a record's length."""
 
 
-class Written(NamedTuple):
+class WriteCounts(NamedTuple):
     """The totals that writing tasks report: the states written, and their incoming transitions (column `ways`)."""
 
     rows: int
     ways: int
 
 
-class Share(NamedTuple):
+class TaskFiles(NamedTuple):
     """The input of one task: `files` of the level to expand, and `earlier` files of states already visited."""
 
-    files: list[Place]
-    earlier: list[Place]
+    files: list[StoragePath]
+    earlier: list[StoragePath]
 
 
 @dataclass(frozen=True)
@@ -63,39 +63,39 @@ class Expansion:
 
     level: Any
     parts: int
-    folder: Place
+    folder: StoragePath
     name: str
     by_newest: bool = False
 
-    def scatter(self, share: Share) -> Iterator[tuple[int, Any]]:
+    def scatter(self, share: TaskFiles) -> Iterator[tuple[int, Any]]:
         """Yield (partition, block of records) pairs, and finally the survey of the input, addressed to partition 0."""
-        known, findings = self.level.open(), Findings()
+        objects, findings = self.level.open(), Survey()
         blocks = [bytearray() for _ in range(self.parts)]
-        for rows, sign in self._rows(share, known, findings):
+        for rows, sign in self._vectors_to_send(share, objects, findings):
             records = np.empty(rows.size + len(rows), np.int32)
             ends = np.zeros(self.parts, np.int64)
-            processes = known.processes if self.by_newest else 0
-            pack(rows, known.system.head, processes, sign, np.empty((len(rows), 2), np.int32), ends, records)
+            processes = objects.processes if self.by_newest else 0
+            pack_records(rows, objects.system.head, processes, sign, np.empty((len(rows), 2), np.int32), ends, records)
             for block, (begin, end) in zip(blocks, pairwise([0, *ends.tolist()]), strict=True):
                 block.extend(records[begin:end].data.cast("B") if end > begin else b"")
             if sum(map(len, blocks)) >= BYTES_AT_ONCE:
                 yield from enumerate(blocks)
                 blocks = [bytearray() for _ in range(self.parts)]
         yield from enumerate(blocks)
-        yield 0, findings.rows(known)
+        yield 0, findings.to_batch(objects)
 
-    def _rows(self, share: Share, known: Known, findings: Findings) -> Iterator[tuple[Array, int]]:
+    def _vectors_to_send(self, share: TaskFiles, objects: Replica, findings: Survey) -> Iterator[tuple[Array, int]]:
         """Yield the state vectors to send. Stop if a local step is missing, as the level will be redone."""
-        is_whole = True
-        for block in expanded(known, self.level.room, batches_in(share.files)):
+        is_complete = True
+        for block in expand_batches(objects, self.level.room, read_state_batches(share.files)):
             findings.add(block)
-            is_whole = is_whole and not block.worker.missing.row_count[0]
-            if is_whole:
-                yield block.new, NEW
-        for batch in batches_in(share.earlier if is_whole else []):
-            yield lay_out(batch, known, known.system.head + self.level.room.packets), EARLIER
+            is_complete = is_complete and not block.worker.missing.row_count[0]
+            if is_complete:
+                yield block.successor_vectors, NEW
+        for batch in read_state_batches(share.earlier if is_complete else []):
+            yield batch_to_vectors(batch, objects, objects.system.head + self.level.room.packets), EARLIER
 
-    def gather(self, part: int, sent: Iterable[tuple[int, Any]]) -> Iterator[Written | pa.RecordBatch]:
+    def gather(self, part: int, sent: Iterable[tuple[int, Any]]) -> Iterator[WriteCounts | pa.RecordBatch]:
         """Write the new states of one partition and yield their counts. Pass surveys through unchanged."""
         data = bytearray()
         for _, item in sent:
@@ -105,18 +105,22 @@ class Expansion:
                 data += item
         records = np.frombuffer(data, np.int32)
         starts, ways = distinct_records(records)
-        known, batches = self.level.open(), []
-        newest = np.maximum.reduce([records[starts + 1 + process] for process in range(known.processes)])
+        objects, batches = self.level.open(), []
+        newest = np.maximum.reduce([records[starts + 1 + process] for process in range(objects.processes)])
         order = np.sort(newest.astype(np.int64) << 32 | np.arange(len(starts))) & 0xFFFFFFFF  # a fast stable argsort
         starts, ways = starts[order], ways[order]
-        for begin in range(0, max(1, len(starts)), ROWS_A_BATCH):
-            some = starts[begin : begin + ROWS_A_BATCH]
-            rows = np.zeros((len(some), records[some].max(initial=known.system.head)), np.int32)
-            unpack(records, some, rows)
-            batches.append(take_apart(rows, names_of_rows(rows, known, known.local_names, known.packet_names), known))
+        for begin in range(0, max(1, len(starts)), BATCH_ROWS):
+            some = starts[begin : begin + BATCH_ROWS]
+            rows = np.zeros((len(some), records[some].max(initial=objects.system.head)), np.int32)
+            unpack_records(records, some, rows)
+            batches.append(
+                vectors_to_batch(
+                    rows, fingerprint_states(rows, objects, objects.local_names, objects.packet_names), objects
+                )
+            )
         states = pa.Table.from_batches(batches).append_column("ways", pa.array(ways))
         write_states(states, self.folder / f"part-{part:05}-{self.name}.parquet")
-        yield Written(len(states), int(ways.sum()))
+        yield WriteCounts(len(states), int(ways.sum()))
 
 
 def distinct_records(records: Array) -> tuple[Array, Array]:
@@ -133,13 +137,13 @@ def distinct_records(records: Array) -> tuple[Array, Array]:
 def hash_numbers(numbers, begin, end):
     """Hash `numbers[begin:end]`. The upper half selects the partition, and the lower half a hash table slot."""
     hash = np.uint64(0)
-    for place in range(begin, end):
-        hash = (hash + np.uint64(numbers[place]) + np.uint64(1)) * np.uint64(0x9E3779B97F4A7C15)
+    for index in range(begin, end):
+        hash = (hash + np.uint64(numbers[index]) + np.uint64(1)) * np.uint64(0x9E3779B97F4A7C15)
     return mix(hash, hash >> np.uint64(32))
 
 
 @kernel
-def pack(rows, head, processes, sign, scratch, ends, records):
+def pack_records(rows, head, processes, sign, scratch, ends, records):
     """Write state vectors as records, by partition. `ends` (initially zeros) receives the end of each partition.
 
     The newest of the first `processes` local states selects the partition; if `processes` is 0, the whole vector does.
@@ -151,7 +155,7 @@ def pack(rows, head, processes, sign, scratch, ends, records):
         newest = 0
         for process in range(processes):
             newest = max(newest, rows[index, process])
-        hash = mix(np.uint64(1), newest // NEIGHBOURS) if processes else hash_numbers(rows[index], 0, length)
+        hash = mix(np.uint64(1), newest // LOCALS_PER_CACHE_LINE) if processes else hash_numbers(rows[index], 0, length)
         upper = hash >> np.uint64(32)
         chosen = np.int64((upper * np.uint64(len(ends))) >> np.uint64(32))
         scratch[index, 0], scratch[index, 1] = chosen, length
@@ -191,29 +195,29 @@ def merge_records(records, table, found):
             prefetch(table, np.int64(hash_numbers(records, ahead + 1, end) & np.uint64(mask)))
             ahead = end
         length = abs(records[start])
-        place = np.int64(hash_numbers(records, start + 1, start + 1 + length) & np.uint64(mask))
-        while table[place] != 0:
-            other = found[table[place] - 1, 0]
+        slot = np.int64(hash_numbers(records, start + 1, start + 1 + length) & np.uint64(mask))
+        while table[slot] != 0:
+            other = found[table[slot] - 1, 0]
             item = length if abs(records[other]) == length else -1
             while item > 0 and records[other + item] == records[start + item]:
                 item -= 1
             if item == 0:
                 break
-            place = (place + 1) & mask
-        if table[place] == 0:
+            slot = (slot + 1) & mask
+        if table[slot] == 0:
             found[size, 0], found[size, 1] = start, 1
             size += 1
-            table[place] = size
-        elif found[table[place] - 1, 1] > 0:
-            found[table[place] - 1, 1] += 1
+            table[slot] = size
+        elif found[table[slot] - 1, 1] > 0:
+            found[table[slot] - 1, 1] += 1
         if records[start] < 0:
-            found[table[place] - 1, 1] = 0
+            found[table[slot] - 1, 1] = 0
         start += length + 1
     return size
 
 
 @kernel
-def unpack(records, starts, rows):
+def unpack_records(records, starts, rows):
     """Write the records that begin at `starts` into zero-initialised state vectors."""
     for index in range(len(starts)):
         for item in range(records[starts[index]]):

@@ -9,32 +9,34 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from ...errors import EnvironmentProblem
-from ..places import SHARED, Place, entries, source_of, write_table
-from .tables import schema_of
+from ..places import SHARED_FOLDER_HINT, StoragePath, arrow_source, list_entries, write_table
+from .tables import arrow_schema
 
-ROWS_A_BATCH = 65_536
-READ = pa.schema([field for field in schema_of("states") if field.name != "ways"])
+BATCH_ROWS = 65_536
+STATE_READ_SCHEMA = pa.schema([field for field in arrow_schema("states") if field.name != "ways"])
 
 
-def files_of(part: Place) -> list[Place]:
+def list_parquet_files(part: StoragePath) -> list[StoragePath]:
     """Return the Parquet files of one level of a table."""
-    return entries(part, "[!._]*.parquet")
+    return list_entries(part, "[!._]*.parquet")
 
 
-def batches_in(files: Iterable[Place]) -> Iterator[pa.RecordBatch]:
+def read_state_batches(files: Iterable[StoragePath]) -> Iterator[pa.RecordBatch]:
     """Yield the states in `files`, without the column `ways`. Raises EnvironmentProblem if a file is unreadable."""
     for file in files:
         try:
-            with pq.ParquetFile(source_of(file), page_checksum_verification=True) as opened:
-                for batch in opened.iter_batches(ROWS_A_BATCH, columns=READ.names, use_threads=False):
-                    yield batch.cast(READ)
+            with pq.ParquetFile(arrow_source(file), page_checksum_verification=True) as opened:
+                for batch in opened.iter_batches(BATCH_ROWS, columns=STATE_READ_SCHEMA.names, use_threads=False):
+                    yield batch.cast(STATE_READ_SCHEMA)
         except (FileNotFoundError, PermissionError):
-            raise EnvironmentProblem(f"a worker cannot read {file.parent.parent.parent}: {SHARED}") from None
+            raise EnvironmentProblem(
+                f"a worker cannot read {file.parent.parent.parent}: {SHARED_FOLDER_HINT}"
+            ) from None
         except (pa.ArrowException, OSError, ValueError) as error:
             raise EnvironmentProblem(f"{file}: {str(error).splitlines()[0]}") from None
 
 
-def write_states(states: pa.Table, file: Place) -> None:
+def write_states(states: pa.Table, file: StoragePath) -> None:
     """Write states to a file in a folder that the driver has created. Raises EnvironmentProblem."""
     compressed = ("locals.list.element", "packets.list.element", "faults", "ways")  # fingerprints do not compress
     try:
@@ -43,5 +45,7 @@ def write_states(states: pa.Table, file: Place) -> None:
             write_statistics=False, write_page_checksum=True,
         )  # fmt: skip
     except OSError as error:
-        why = SHARED if error.errno in (errno.ENOENT, errno.EACCES, errno.EROFS) else error.strerror or error
+        why = (
+            SHARED_FOLDER_HINT if error.errno in (errno.ENOENT, errno.EACCES, errno.EROFS) else error.strerror or error
+        )
         raise EnvironmentProblem(f"a worker cannot write {file.parent.parent.parent}: {why}") from None

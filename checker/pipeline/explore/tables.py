@@ -19,18 +19,20 @@ class Column(NamedTuple):
 
     name: str
     type: pa.DataType
-    says: str
+    description: str
 
 
-NAME = (
+FINGERPRINT_COLUMNS = (
     Column("high", LONG, "the upper 64 bits of the name: a hash of the content, alike in every run"),
     Column("low", LONG, "the lower 64 bits of the name"),
 )
-VIOLATIONS = Column("violations", TEXT, "the properties that it violates by itself, separated by commas; or empty")
+VIOLATIONS_COLUMN = Column(
+    "violations", TEXT, "the properties that it violates by itself, separated by commas; or empty"
+)
 
 TABLES: dict[str, tuple[Column, ...]] = {
     "states": (
-        *NAME,
+        *FINGERPRINT_COLUMNS,
         Column("locals", INTS, "the number of the local state of each process, process 1 first"),
         Column("faults", INT, "how many faults were used: 7 bits each for duplicates, losses, crashes, restarts"),
         Column("packets", INTS, "the numbers of the packets in transit"),
@@ -38,14 +40,14 @@ TABLES: dict[str, tuple[Column, ...]] = {
     ),
     "locals": (
         Column("local", INT, "the number of the local state: model state, causal past, messages held"),
-        *NAME,
+        *FINGERPRINT_COLUMNS,
         Column("process", INT, "whose it is, from 1"),
         Column("model_state", INT, "the number of the model state"),
         Column("sent", INT, "how many messages the process has sent"),
         Column("delivered", INT, "how many messages are delivered there"),
         Column("held", INT, "how many messages have arrived and are not delivered"),
         Column("required", INT, "how many facts (message, destination) its causal past requires"),
-        VIOLATIONS,
+        VIOLATIONS_COLUMN,
     ),
     "model_states": (
         Column("model_state", INT, "the number of the model state; 0 is that of a crashed process"),
@@ -54,7 +56,7 @@ TABLES: dict[str, tuple[Column, ...]] = {
     ),
     "packets": (
         Column("packet", INT, "the number of the packet: what is transmitted, and the past before its message's send"),
-        *NAME,
+        *FINGERPRINT_COLUMNS,
         Column("sender", INT, "who transmits it"),
         Column("to", INT, "to whom"),
         Column("message", TEXT, 'the message that it carries, as "sender.number"; null for a signal of the protocol'),
@@ -62,7 +64,7 @@ TABLES: dict[str, tuple[Column, ...]] = {
         Column("units", INT, "its size in the paper's own unit; null if the model gives none"),
         Column("bytes", INT, "its size in bytes; null if the model gives none"),
         Column("facts", INT, "how many facts (message, destination) it carries; null if the model defines none"),
-        VIOLATIONS,
+        VIOLATIONS_COLUMN,
     ),
     "steps": (
         Column("local", INT, "the local state before"),
@@ -73,7 +75,7 @@ TABLES: dict[str, tuple[Column, ...]] = {
         Column("outcome", TEXT, "step, waits, waits needlessly (all that must precede is delivered), or disabled"),
         Column("next", INT, "the local state after; null without a step"),
         Column("transmitted", INTS, "the packets that are transmitted; null without a step"),
-        VIOLATIONS,
+        VIOLATIONS_COLUMN,
     ),
     "asked": (
         Column("round", INT, "the order in which the local steps were computed"),
@@ -86,12 +88,12 @@ TABLES: dict[str, tuple[Column, ...]] = {
 """The columns of each table. The journal, `asked`, suffices to recompute all local objects when resuming."""
 
 
-def schema_of(table: str) -> pa.Schema:
+def arrow_schema(table: str) -> pa.Schema:
     """Return the schema of a table's files. It omits `level`, which is encoded in the folder names."""
     return pa.schema([(column.name, column.type) for column in TABLES[table]])
 
 
-def spark_schema_of(table: str) -> str:
+def spark_schema(table: str) -> str:
     """Return the schema of a table's files as a Spark DDL string."""
     names = {INT: "int", LONG: "long", TEXT: "string", INTS: "array<int>"}
     return ", ".join(f"`{column.name}` {names[column.type]}" for column in TABLES[table])

@@ -14,13 +14,13 @@ import numpy as np
 import pyarrow as pa
 
 from ...engine.arrays import Array
-from ...engine.enabled_actions import Missing
-from ...engine.rows import Found, Scratch, Successors
-from ...engine.search import BITS, BLOCK, Worker
-from ...engine.successors import expand_rows
-from .names import names_of_rows
-from .rows import lay_out
-from .shipping import Addition, Known, Setting
+from ...engine.enabled_actions import MissingSteps
+from ...engine.rows import FirstViolations, Scratch, Successors
+from ...engine.search import BLOCK_SIZE, PROPERTY_BITS, ThreadBuffers
+from ...engine.successors import expand_states
+from .names import fingerprint_states
+from .rows import batch_to_vectors
+from .shipping import Replica, Setting, Update
 
 PAIR, SENDS, OTHERS, JOINT, LENGTH, TRANSITIONS, REACHED_LOCAL, REACHED_PACKET, BIT = range(9)
 """The kinds of row in a survey, which has the columns kind, first, second, third and more.
@@ -29,13 +29,13 @@ PAIR, SENDS, OTHERS and JOINT report missing local steps. LENGTH is the state ve
 REACHED_LOCAL and REACHED_PACKET report new objects, and BIT + b a violation of property bit b.
 """
 
-ROWS = -1
+STATES_READ = -1
 """The kind of survey row that counts the states read."""
 
 Batches = Iterator[pa.RecordBatch]
 
 
-class Room(NamedTuple):
+class Capacity(NamedTuple):
     """Buffer sizes per state: packets in transit, successors, and (local state, packet) pairs with missing steps."""
 
     packets: int
@@ -43,65 +43,67 @@ class Room(NamedTuple):
     missing: int
 
 
-class Level:
+class WorkerContext:
     """A task's access to the local objects: the broadcast `setting` and `updates` of the search `run`, and sizes."""
 
-    _known: tuple[str, Known] | None = None
+    _cached: tuple[str, Replica] | None = None
 
-    def __init__(self, run: str, setting: Any, additions: list[Any], room: Room) -> None:
+    def __init__(self, run: str, setting: Any, updates: list[Any], room: Capacity) -> None:
         self.run = run
         self._setting = setting
-        self._additions = additions
+        self._updates = updates
         self.room = room
 
-    def open(self) -> Known:
+    def open(self) -> Replica:
         """Return this process's replica of the local objects, with all updates applied."""
         setting: Setting = self._setting.value
-        if Level._known is None or Level._known[0] != self.run:
-            Level._known = self.run, Known(setting)
-        known = Level._known[1]
-        for broadcast in self._additions[known.applied :]:
-            addition: Addition = broadcast.value
-            known.apply(addition)
+        if WorkerContext._cached is None or WorkerContext._cached[0] != self.run:
+            WorkerContext._cached = self.run, Replica(setting)
+        replica = WorkerContext._cached[1]
+        for broadcast in self._updates[replica.applied :]:
+            update: Update = broadcast.value
+            replica.apply(update)
             vars(broadcast).pop("_value", None)  # PySpark's copy would double the memory; it can read it again
-        return known
+        return replica
 
 
-class Block(NamedTuple):
+class ExpandedBlock(NamedTuple):
     """A block of expanded states: their fingerprints, and in `worker` the results of the expansion."""
 
-    names: Array
-    worker: Worker
-    known: Known
+    fingerprints: Array
+    worker: ThreadBuffers
+    objects: Replica
 
     @property
-    def new(self) -> Array:
+    def successor_vectors(self) -> Array:
         """The state vectors of the successors."""
         rows: Array = self.worker.successors.row[: self.worker.successors.size[0]]
         return rows
 
     @property
-    def new_names(self) -> Array:
+    def successor_fingerprints(self) -> Array:
         """The fingerprints of the successors."""
-        return names_of_rows(self.new, self.known, self.known.local_names, self.known.packet_names)
+        return fingerprint_states(
+            self.successor_vectors, self.objects, self.objects.local_names, self.objects.packet_names
+        )
 
 
-def new_worker(processes: int, room: Room, rows: int, width: int) -> Worker:
+def allocate_buffers(processes: int, limits: Capacity, rows: int, width: int) -> ThreadBuffers:
     """Allocate the buffers to expand `rows` states at a time."""
-    n, each = processes, room
+    n, each = processes, limits
 
     def count() -> Array:
         return np.zeros(1, np.int64)
 
-    missing = Missing(
+    missing = MissingSteps(
         np.zeros((rows * each.missing, 2), np.int32), count(), np.zeros(rows * n, np.int32), count(),
         np.zeros(rows * n, np.int32), count(), np.zeros((rows, n), np.int32), count(), np.zeros(rows, np.int32),
         count(), count(),
     )  # fmt: skip
     capacity = rows * each.successors
-    return Worker(
+    return ThreadBuffers(
         missing,
-        Found(count(), np.zeros(BITS, np.int64), np.zeros(BITS, np.int64)),
+        FirstViolations(count(), np.zeros(PROPERTY_BITS, np.int64), np.zeros(PROPERTY_BITS, np.int64)),
         Scratch(np.zeros(each.packets, np.int64), np.zeros(each.packets, np.bool_)),
         Successors(
             np.zeros((capacity, width), np.int32), np.zeros(capacity, np.uint64), np.zeros(capacity, np.int32),
@@ -110,44 +112,44 @@ def new_worker(processes: int, room: Room, rows: int, width: int) -> Worker:
     )  # fmt: skip
 
 
-def expanded(known: Known, room: Room, batches: Iterable[pa.RecordBatch]) -> Iterator[Block]:
+def expand_batches(objects: Replica, capacity: Capacity, batches: Iterable[pa.RecordBatch]) -> Iterator[ExpandedBlock]:
     """Expand all states, block by block. A block attributes a violation to the smallest fingerprint that has it."""
-    width = known.system.head + room.packets
-    size = max(1, min(BLOCK, 200_000 // room.successors))
-    worker = new_worker(known.processes, room, size, width)
-    known.locals.reached[:] = 0
-    known.packets.reached[:] = 0
+    width = objects.system.head + capacity.packets
+    size = max(1, min(BLOCK_SIZE, 200_000 // capacity.successors))
+    worker = allocate_buffers(objects.processes, capacity, size, width)
+    objects.locals.reached[:] = 0
+    objects.packets.reached[:] = 0
     for batch in batches:
-        all_rows = lay_out(batch, known, width)
-        all_names = np.stack([batch.column(c).to_numpy().view(np.uint64) for c in (0, 1)], axis=1)
+        all_rows = batch_to_vectors(batch, objects, width)
+        all_hashes = np.stack([batch.column(c).to_numpy().view(np.uint64) for c in (0, 1)], axis=1)
         for begin in range(0, batch.num_rows, size):
-            rows, names = all_rows[begin : begin + size], all_names[begin : begin + size]
-            _expand(rows, np.arange(len(rows)), known, worker)
+            rows, hashes = all_rows[begin : begin + size], all_hashes[begin : begin + size]
+            _expand_block(rows, np.arange(len(rows)), objects, worker)
             if worker.found.mask[0]:
-                _expand(rows, np.lexsort((names[:, 1], names[:, 0])), known, worker)
-            yield Block(names, worker, known)
+                _expand_block(rows, np.lexsort((hashes[:, 1], hashes[:, 0])), objects, worker)
+            yield ExpandedBlock(hashes, worker, objects)
 
 
-def _expand(rows: Array, order: Array, known: Known, worker: Worker) -> None:
+def _expand_block(rows: Array, order: Array, objects: Replica, worker: ThreadBuffers) -> None:
     for count in (c for field, c in worker.missing._asdict().items() if field.endswith(("count", "length"))):
         count[0] = 0
     worker.successors.size[0] = worker.found.mask[0] = 0
-    expand_rows(rows, rows, (2 * order).astype(np.int32), 0, len(order), *known.tables(worker))
+    expand_states(rows, rows, (2 * order).astype(np.int32), 0, len(order), *objects.tables(worker))
 
 
-def survey(level: Level) -> Callable[[Batches], Batches]:
+def make_survey_task(context: WorkerContext) -> Callable[[Batches], Batches]:
     """Return a task that reports a level's missing steps, violations and newly reached objects."""
 
     def survey_part(batches: Batches) -> Batches:
-        found, known = Findings(), level.open()
-        for block in expanded(known, level.room, batches):
+        found, objects = Survey(), context.open()
+        for block in expand_batches(objects, context.room, batches):
             found.add(block)
-        yield found.rows(known)
+        yield found.to_batch(objects)
 
     return survey_part
 
 
-class Findings:
+class Survey:
     """Accumulates the survey of one task: counts, missing local steps and violations."""
 
     def __init__(self) -> None:
@@ -155,10 +157,10 @@ class Findings:
         self.missing: dict[str, list[Array]] = {"pairs": [], "locals": [], "others": [], "joints": []}
         self.violations: dict[int, tuple[int, int, int]] = {}
 
-    def add(self, block: Block) -> None:
+    def add(self, block: ExpandedBlock) -> None:
         """Add the results of a block. For each property bit, keep the violation with the smallest fingerprint."""
         missing, found = block.worker.missing, block.worker.found
-        self.states += len(block.names)
+        self.states += len(block.fingerprints)
         self.transitions += int(block.worker.successors.size[0])
         self.length = max(self.length, int(missing.length[0]))
         for name, count in (
@@ -167,52 +169,52 @@ class Findings:
         ):  # fmt: skip
             if count[0]:
                 self.missing[name].append(getattr(missing, name)[: count[0]].copy())
-        for bit in range(BITS):
+        for bit in range(PROPERTY_BITS):
             if int(found.mask[0]) >> bit & 1:
-                high, low = block.names[int(found.row[bit]) >> 1].tolist()
+                high, low = block.fingerprints[int(found.row[bit]) >> 1].tolist()
                 here = high, low, int(found.action[bit])
                 self.violations[bit] = min(self.violations.get(bit, here), here)
 
-    def rows(self, known: Known) -> pa.RecordBatch:
+    def to_batch(self, objects: Replica) -> pa.RecordBatch:
         """Return the survey as one Arrow batch."""
         kinds: list[Array] = []
         firsts: list[Array] = []
         seconds: list[Array] = []
         thirds: list[Array] = []
 
-        def say(kind: int, first: Any, second: Any = 0, third: Any = 0) -> None:
+        def add_rows(kind: int, first: Any, second: Any = 0, third: Any = 0) -> None:
             columns = np.broadcast_arrays(np.atleast_1d(first), second, third)
             kinds.append(np.full(len(columns[0]), kind, np.int32))
             for target, column in zip((firsts, seconds, thirds), columns, strict=True):
                 target.append(column.astype(np.int64))
 
-        joints = distinct(self.missing["joints"], known.processes)
-        pairs = distinct(self.missing["pairs"], 2)
-        say(JOINT, np.zeros(len(joints), np.int64))
-        say(PAIR, pairs[:, 0], pairs[:, 1])
-        say(SENDS, distinct(self.missing["locals"], 0))
-        say(OTHERS, distinct(self.missing["others"], 0))
-        say(TRANSITIONS, self.transitions)
-        say(ROWS, self.states)
+        joints = sorted_unique(self.missing["joints"], objects.processes)
+        pairs = sorted_unique(self.missing["pairs"], 2)
+        add_rows(JOINT, np.zeros(len(joints), np.int64))
+        add_rows(PAIR, pairs[:, 0], pairs[:, 1])
+        add_rows(SENDS, sorted_unique(self.missing["locals"], 0))
+        add_rows(OTHERS, sorted_unique(self.missing["others"], 0))
+        add_rows(TRANSITIONS, self.transitions)
+        add_rows(STATES_READ, self.states)
         if self.length:
-            say(LENGTH, self.length)
-        for kind, bundle, before in (
-            (REACHED_LOCAL, known.locals, known.reached[0]), (REACHED_PACKET, known.packets, known.reached[1])
+            add_rows(LENGTH, self.length)
+        for kind, table, before in (
+            (REACHED_LOCAL, objects.locals, objects.reached[0]), (REACHED_PACKET, objects.packets, objects.reached[1])
         ):  # fmt: skip
-            size = int(bundle.size[0])  # type: ignore[attr-defined]
-            say(kind, np.flatnonzero(bundle.reached[:size] > before[:size]))  # type: ignore[attr-defined]
+            size = int(table.size[0])  # type: ignore[attr-defined]
+            add_rows(kind, np.flatnonzero(table.reached[:size] > before[:size]))  # type: ignore[attr-defined]
         for bit, (high, low, action) in sorted(self.violations.items()):
             lanes = np.array([high, low], np.uint64).view(np.int64)
-            say(BIT + bit, lanes[0], lanes[1], action)
+            add_rows(BIT + bit, lanes[0], lanes[1], action)
         total = sum(map(len, kinds))
-        offsets = np.minimum(np.arange(total + 1), len(joints)) * known.processes
+        offsets = np.minimum(np.arange(total + 1), len(joints)) * objects.processes
         more = pa.ListArray.from_arrays(offsets.astype(np.int32), joints.reshape(-1).astype(np.int32))
         columns = [np.concatenate(c) for c in (kinds, firsts, seconds, thirds)]
         arrays = [*map(pa.array, (*columns[:3], columns[3].astype(np.int32))), more]
         return pa.RecordBatch.from_arrays(arrays, names=["kind", "first", "second", "third", "more"])
 
 
-def distinct(found: list[Array], width: int) -> Array:
+def sorted_unique(found: list[Array], width: int) -> Array:
     """Return the distinct entries of arrays (k, width) of natural numbers, sorted; the shape is (k,) for width 0."""
     if not found:
         return np.zeros((0, width) if width else 0, np.int32)
@@ -224,18 +226,18 @@ def distinct(found: list[Array], width: int) -> Array:
     return np.stack([keys >> 32, keys & 0xFFFFFFFF], axis=1).astype(np.int32) if width else keys
 
 
-def predecessors(level: Level, targets: Array) -> Callable[[Batches], Batches]:
+def make_predecessor_task(context: WorkerContext, targets: Array) -> Callable[[Batches], Batches]:
     """Return a task that finds the predecessors of the fingerprints `targets` (k, 2), each with target and action."""
 
     def search_part(batches: Batches) -> Batches:
-        for block in expanded(level.open(), level.room, batches):
-            successors, names = block.worker.successors, block.new_names
+        for block in expand_batches(context.open(), context.room, batches):
+            successors, hashes = block.worker.successors, block.successor_fingerprints
             for target, wanted in enumerate(targets):
-                places = np.flatnonzero((names == wanted).all(axis=1))
-                before = block.names[successors.parent[places] >> 1].view(np.int64)
+                indices = np.flatnonzero((hashes == wanted).all(axis=1))
+                before = block.fingerprints[successors.parent[indices] >> 1].view(np.int64)
                 columns = [
-                    np.full(len(places), target, np.int32), before[:, 0], before[:, 1],
-                    successors.action[places],
+                    np.full(len(indices), target, np.int32), before[:, 0], before[:, 1],
+                    successors.action[indices],
                 ]  # fmt: skip
                 yield pa.RecordBatch.from_arrays(
                     [pa.array(c) for c in columns], names=["target", "high", "low", "action"]

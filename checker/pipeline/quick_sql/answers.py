@@ -9,17 +9,17 @@ from pathlib import Path
 import pyarrow as pa
 
 from ..explore import tables
-from ..explore.folder import LevelMark
-from ..explore.querying import VIEWS, committed_parts, whole_levels
-from ..explore.state_files import files_of
-from .selects import Relation, selection, translated
-from .terms import DOUBLE, INT, INTS, LONG, TEXT, NeedsSpark, Term, quoted
+from ..explore.folder import LevelRecord
+from ..explore.querying import VIEWS, committed_parts, read_verified_levels
+from ..explore.state_files import list_parquet_files
+from .selects import Relation, format_select_list, translate_query
+from .terms import DOUBLE, INT, INTS, LONG, TEXT, NeedsSpark, Term, quote_string
 
-TYPES = {tables.INT: INT, tables.LONG: LONG, tables.TEXT: TEXT, tables.INTS: INTS}
-LEVELS = {"level": INT, "states": LONG, "transitions": LONG, "seconds": DOUBLE}
+DUCKDB_TYPES = {tables.INT: INT, tables.LONG: LONG, tables.TEXT: TEXT, tables.INTS: INTS}
+LEVEL_COLUMN_TYPES = {"level": INT, "states": LONG, "transitions": LONG, "seconds": DOUBLE}
 
 
-def quick_answer(folder: Path, sql: str, most: int | None, memory: int) -> pa.Table | None:
+def query_with_duckdb(folder: Path, sql: str, limit: int | None, memory: int) -> pa.Table | None:
     """Return the first `limit` rows (None: all) of a Spark SQL query, or None if only Spark can run it.
 
     Beyond `memory` bytes, DuckDB spills to temporary files. Raises EnvironmentProblem if the folder is not an
@@ -29,9 +29,12 @@ def quick_answer(folder: Path, sql: str, most: int | None, memory: int) -> pa.Ta
         return None
     import duckdb
 
-    marks = whole_levels(folder)
+    records = read_verified_levels(folder)
     try:
-        query = translated(sql, {"levels": _levels(marks)} | {name: _table(folder, name, marks) for name in VIEWS})
+        query = translate_query(
+            sql,
+            {"levels": _levels_relation(records)} | {name: _table_relation(folder, name, records) for name in VIEWS},
+        )
     except NeedsSpark:
         return None
     with tempfile.TemporaryDirectory(prefix="precede-") as scratch:
@@ -40,33 +43,36 @@ def quick_answer(folder: Path, sql: str, most: int | None, memory: int) -> pa.Ta
             with duckdb.connect(config=settings) as connection:
                 connection.execute("SET enable_progress_bar = false")
                 rows = connection.sql(query.sql)
-                answer = (rows if most is None else rows.limit(most)).to_arrow_table()
+                result = (rows if limit is None else rows.limit(limit)).to_arrow_table()
         except (duckdb.InterruptException, RuntimeError) as error:
             if "interrupt" in str(error).lower():
                 raise KeyboardInterrupt from None
             return None
         except (duckdb.Error, pa.ArrowException, OSError):  # Spark will either compute it or report the error
             return None
-    return answer.rename_columns([column.name for column in query.columns])
+    return result.rename_columns([column.name for column in query.columns])
 
 
-def _table(folder: Path, name: str, marks: list[LevelMark]) -> Relation:
-    types = {column.name: TYPES[column.type] for column in VIEWS[name]}
+def _table_relation(folder: Path, name: str, records: list[LevelRecord]) -> Relation:
+    types = {column.name: DUCKDB_TYPES[column.type] for column in VIEWS[name]}
     sources = []
-    for level, part in committed_parts(folder, name, len(marks)).items():
-        if files := ", ".join(quoted(str(file.absolute())) for file in files_of(part)):
+    for level, part in committed_parts(folder, name, len(records)).items():
+        if files := ", ".join(quote_string(str(file.absolute())) for file in list_parquet_files(part)):
             sources.append(f"SELECT *, {level} AS level FROM read_parquet([{files}], hive_partitioning = false)")
-    return _union(types | {"level": INT}, sources)
+    return _union_all(types | {"level": INT}, sources)
 
 
-def _levels(marks: list[LevelMark]) -> Relation:
+def _levels_relation(marks: list[LevelRecord]) -> Relation:
     rows = ", ".join(f"({mark.level}, {mark.states}, {mark.transitions}, '{mark.seconds}')" for mark in marks)
-    return _union(LEVELS, [f"SELECT * FROM (VALUES {rows}) AS marks({', '.join(LEVELS)})"] if marks else [])
+    return _union_all(
+        LEVEL_COLUMN_TYPES,
+        [f"SELECT * FROM (VALUES {rows}) AS marks({', '.join(LEVEL_COLUMN_TYPES)})"] if marks else [],
+    )
 
 
-def _union(types: dict[str, str], sources: list[str]) -> Relation:
+def _union_all(types: dict[str, str], sources: list[str]) -> Relation:
     """Return the union of the `sources` queries, with their columns cast to `types`."""
     columns = [Term(f'CAST("{name}" AS {type})', type, name) for name, type in types.items()]
     nothing = "SELECT " + ", ".join(f'NULL AS "{name}"' for name in types) + " WHERE FALSE"
-    selects = (f"SELECT {selection(columns)} FROM ({source})" for source in sources or [nothing])
+    selects = (f"SELECT {format_select_list(columns)} FROM ({source})" for source in sources or [nothing])
     return Relation(" UNION ALL ".join(selects), columns)

@@ -7,14 +7,14 @@ from typing import NamedTuple
 
 from .derived import (
     bytes_fraction,
-    bytes_with_extras,
-    microseconds,
-    milliseconds_lost,
-    milliseconds_waited,
+    bytes_with_signals,
+    cpu_us_per_delivery,
+    false_wait_ms,
     units_fraction,
+    wait_ms,
 )
-from .statistics import Figure, NothingMeasured, Rows, paired
-from .studies import LARGE, LOADS, RATIOS, SIZES, VARIATIONS, thresholds_of
+from .statistics import Metric, NothingMeasured, ResultRows, estimate_paired
+from .studies import DELAY_GROUPS, LARGE_SIZES, LOADS, SIZES, VARIATIONS, sa_thresholds
 
 
 class Table(NamedTuple):
@@ -24,75 +24,77 @@ class Table(NamedTuple):
     rows: list[list[str]]
 
 
-def answers(study: str, rows: Rows) -> list[Table]:
+def build_tables(study: str, rows: ResultRows) -> list[Table]:
     """Return the non-empty tables of a study, computed from its finished points."""
-    return [table for table in TABLES[study](rows) if len(table.rows) > 1]
+    return [table for table in TABLE_BUILDERS[study](rows) if len(table.rows) > 1]
 
 
 UNMEASURED = "not measured"
 """The cell for a point that is finished, but has no measurement of the metric."""
 
 
-def _cell(rows: Rows, figure: Figure, digits: int = 2) -> str:
+def _format_mean(rows: ResultRows, metric: Metric, digits: int = 2) -> str:
     try:
-        return rows.mean(figure).text(digits) if len(rows) else ""
+        return rows.mean(metric).format(digits) if len(rows) else ""
     except NothingMeasured:
         return UNMEASURED
 
 
-def _gain(one: Rows, other: Rows) -> str:
+def _format_wait_ratio(one: ResultRows, other: ResultRows) -> str:
     """Format the ratio of the mean wait under one algorithm to that under another."""
     try:
-        return paired(one, other, "wait", lambda x, y: x / y if y else None).text(3)
+        return estimate_paired(one, other, "wait", lambda x, y: x / y if y else None).format(3)
     except NothingMeasured:
         return "no waits"
 
 
-def _jang(rows: Rows) -> list[Table]:
+def _jang_tables(rows: ResultRows) -> list[Table]:
     base = rows.where(group="base")
     tables = []
-    for figure, title in (("units", "Figure 2: dependents of a copy"), ("bytes", "Figure 3: bytes of a copy")):
+    for metric, title in (("units", "Figure 2: dependents of a copy"), ("bytes", "Figure 3: bytes of a copy")):
         table = [["n", *(f"{name} {load}" for load in LOADS for name in ("rst", "prs", "jang"))]]
         for n in base.values("processes"):
-            here = [base.where(processes=n, load=load, algorithm=name) for load in LOADS for name in _FIGURES]
-            table.append([str(n), *(_cell(cell, figure, 1) for cell in here)])
+            here = [base.where(processes=n, load=load, algorithm=name) for load in LOADS for name in _JANG_ALGORITHMS]
+            table.append([str(n), *(_format_mean(cell, metric, 1) for cell in here)])
         tables.append(Table(title, table))
     return tables
 
 
-_FIGURES = ("rst", "prs", "jang")
+_JANG_ALGORITHMS = ("rst", "prs", "jang")
 
 
-def _prs(rows: Rows) -> list[Table]:
+def _prs_tables(rows: ResultRows) -> list[Table]:
     tables = []
     for load in LOADS:
         table = [["form", *(f"n = {n}" for n in rows.values("processes"))]]
         for form in (group for group in rows.values("group") if group != "base"):
             here = rows.where(group=form, load=load)
-            table.append([form, *(_cell(here.where(processes=n), units_fraction, 3) for n in here.values("processes"))])
+            table.append(
+                [form, *(_format_mean(here.where(processes=n), units_fraction, 3) for n in here.values("processes"))]
+            )
         tables.append(Table(f"J-19: PRS's dependents by n^2 ({load}); from 2/3 on it has more bytes than RST", table))
     return tables
 
 
-def _sa(rows: Rows) -> list[Table]:
-    return [table for group in rows.values("group") for table in _sa_group(group, rows.where(group=group))]
+def _sa_tables(rows: ResultRows) -> list[Table]:
+    return [table for group in rows.values("group") for table in _sa_group_tables(group, rows.where(group=group))]
 
 
-def _sa_group(group: str, rows: Rows) -> list[Table]:
+def _sa_group_tables(group: str, rows: ResultRows) -> list[Table]:
     """Return the tables on the four open questions of Sanchez and Alvarez, for one mean delay."""
-    names = list(thresholds_of(4))
+    names = list(sa_thresholds(4))
     extras = [["n", *(f"K = {name}" for name in names)]]
     volume = [["n", *(f"K = {name}" for name in names), "ks", "jang", "rst"]]
     largest = [["n", *(f"K = {name}" for name in names)]]
     lost = [["n", *(f"K = {name}" for name in names), "rst, any wait"]]
     for n in rows.values("processes"):
         here = rows.where(processes=n)
-        of = [here.where(algorithm="sa", thresholds=list(K)) for K in thresholds_of(n).values()]
+        by_threshold = [here.where(algorithm="sa", thresholds=list(K)) for K in sa_thresholds(n).values()]
         others = [here.where(algorithm=name) for name in ("ks", "jang", "rst")]
-        extras.append([str(n), *(_cell(x, "signals_per_send", 3) for x in of)])
-        volume.append([str(n), *(_cell(x, bytes_with_extras, 1) for x in (*of, *others))])
-        largest.append([str(n), *(str(max((r["units_most"] for r in x.rows), default="")) for x in of)])
-        lost.append([str(n), *(_cell(x, milliseconds_lost) for x in of), _cell(others[2], milliseconds_waited)])
+        extras.append([str(n), *(_format_mean(x, "signals_per_send", 3) for x in by_threshold)])
+        volume.append([str(n), *(_format_mean(x, bytes_with_signals, 1) for x in (*by_threshold, *others))])
+        largest.append([str(n), *(str(max((r["units_most"] for r in x.rows), default="")) for x in by_threshold)])
+        lost.append([str(n), *(_format_mean(x, false_wait_ms) for x in by_threshold), _format_mean(others[2], wait_ms)])
     return [
         Table(f"C-SA-FW1: extra messages for each send ({group})", extras),
         Table(f"C-SA-FW2: control bytes for each send, extra messages included ({group})", volume),
@@ -101,7 +103,7 @@ def _sa_group(group: str, rows: Rows) -> list[Table]:
     ]
 
 
-def _gk(rows: Rows) -> list[Table]:
+def _gk_tables(rows: ResultRows) -> list[Table]:
     tables = []
     for group in rows.values("group"):
         for load in LOADS:
@@ -111,53 +113,69 @@ def _gk(rows: Rows) -> list[Table]:
                     here = rows.where(group=group, load=load, processes=n, dependence=share)
                     gk, rst = here.where(algorithm="gk"), here.where(algorithm="rst")
                     if len(gk) and len(rst):
-                        both = [_cell(x, f, d) for f, d in _GK_FIGURES for x in (gk, rst)]
-                        table.append([str(n), f"{share:g}", *both, _gain(gk, rst)])
+                        both = [_format_mean(x, f, d) for f, d in _GK_METRICS for x in (gk, rst)]
+                        table.append([str(n), f"{share:g}", *both, _format_wait_ratio(gk, rst)])
             tables.append(Table(f"GK-20: what semantic order gains, {load}, {group}", table))
     return tables
 
 
-_GK_FIGURES: tuple[tuple[Figure, int], ...] = (
+_GK_METRICS: tuple[tuple[Metric, int], ...] = (
     ("buffered", 3),
-    (milliseconds_waited, 2),
+    (wait_ms, 2),
     ("falsely_buffered", 3),
 )
 
 
-def _ks(rows: Rows) -> list[Table]:
+def _ks_tables(rows: ResultRows) -> list[Table]:
     tables = []
     for load in LOADS:
-        for title, how in (("units", units_fraction), ("bytes", bytes_fraction)):
-            table = [["n", *(f"{name}, {group}" for group in RATIOS for name in _AGAINST)]]
+        for title, fraction in (("units", units_fraction), ("bytes", bytes_fraction)):
+            table = [["n", *(f"{name}, {group}" for group in DELAY_GROUPS for name in _COMPARED_WITH_RST)]]
             for n in SIZES:
                 here = rows.where(load=load, processes=n)
-                cells = [here.where(group=group, algorithm=name) for group in RATIOS for name in _AGAINST]
-                table.append([str(n), *(_cell(cell, how, 3) for cell in cells)])
+                cells = [
+                    here.where(group=group, algorithm=name) for group in DELAY_GROUPS for name in _COMPARED_WITH_RST
+                ]
+                table.append([str(n), *(_format_mean(cell, fraction, 3) for cell in cells)])
             tables.append(Table(f"Mean {title} of a copy as a fraction of RST's, {load}", table))
     many = [["n", "load", "ks units", "ks bytes", "jang units", "jang bytes", "ks units / n^2", "us per delivery ks"]]
-    for n in LARGE:
+    for n in LARGE_SIZES:
         for load in LOADS:
             here = rows.where(group="large", processes=n, load=load)
             ks, jang = here.where(algorithm="ks"), here.where(algorithm="jang")
             if len(ks):
-                sizes = [_cell(x, figure, 1) for x in (ks, jang) for figure in ("units", "bytes")]
-                many.append([str(n), load, *sizes, _cell(ks, units_fraction, 4), _cell(ks, microseconds, 1)])
+                sizes = [_format_mean(x, metric, 1) for x in (ks, jang) for metric in ("units", "bytes")]
+                many.append(
+                    [
+                        str(n),
+                        load,
+                        *sizes,
+                        _format_mean(ks, units_fraction, 4),
+                        _format_mean(ks, cpu_us_per_delivery, 1),
+                    ]
+                )
     return [*tables, Table("Many processes", many)]
 
 
-_AGAINST = ("ks", "jang", "prs", "ses")
+_COMPARED_WITH_RST = ("ks", "jang", "prs", "ses")
 
 
-TABLES: dict[str, Callable[[Rows], list[Table]]] = {"jang": _jang, "prs": _prs, "sa": _sa, "gk": _gk, "ks": _ks}
+TABLE_BUILDERS: dict[str, Callable[[ResultRows], list[Table]]] = {
+    "jang": _jang_tables,
+    "prs": _prs_tables,
+    "sa": _sa_tables,
+    "gk": _gk_tables,
+    "ks": _ks_tables,
+}
 
 
-def judged_groups(study: str, rows: Rows) -> dict[str, Rows]:
+def claim_groups(study: str, rows: ResultRows) -> dict[str, ResultRows]:
     """Return the sets of rows on which to evaluate the claims about Jang's Figures 2 and 3. Study jang has one per
     group, the base first. Study prs has one per PRS variant, combined with the rows of RST and Jang."""
-    there = rows.values("group") if len(rows) else []
+    groups = rows.values("group") if len(rows) else []
     if study == "jang":
-        return {group: rows.where(group=group) for group in ("base", *VARIATIONS) if group in there}
+        return {group: rows.where(group=group) for group in ("base", *VARIATIONS) if group in groups}
     if study == "prs":
         base = rows.where(group="base").rows
-        return {group: Rows([*rows.where(group=group).rows, *base]) for group in there if group != "base"}
+        return {group: ResultRows([*rows.where(group=group).rows, *base]) for group in groups if group != "base"}
     return {}

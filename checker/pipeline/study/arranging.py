@@ -7,11 +7,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-Ints = NDArray[np.int64]
-Floats = NDArray[np.float64]
+_Ints = NDArray[np.int64]
+_Floats = NDArray[np.float64]
 
 
-def in_order(channel: Ints, arrived: Floats, kind: str) -> Floats:
+def apply_channel_order(channel: _Ints, arrived: _Floats, kind: str) -> _Floats:
     """Return the arrival times. On FIFO channels, delay each copy until its channel's earlier ones have arrived."""
     if kind == "unordered":
         return arrived
@@ -24,27 +24,27 @@ def in_order(channel: Ints, arrived: Floats, kind: str) -> Floats:
     return result
 
 
-def ranks(dest: Ints, arrived: Floats, n: int) -> Ints:
+def arrival_ranks(dest: _Ints, arrived: _Floats, n: int) -> _Ints:
     """Return, for each copy, how many copies arrive before it at its destination."""
     order = np.argsort(arrived, kind="stable")
-    return places(dest[order], n)[np.argsort(order, kind="stable")]
+    return index_within_group(dest[order], n)[np.argsort(order, kind="stable")]
 
 
-def grouped(kind: Ints) -> Ints:
+def argsort_by_group(group: _Ints) -> _Ints:
     """Return the indices of the members of group 0 in order, then those of group 1, and so on."""
-    return np.argsort(kind.astype(np.int16), kind="stable")  # a radix sort, in linear time
+    return np.argsort(group.astype(np.int16), kind="stable")  # a radix sort, in linear time
 
 
-def places(kind: Ints, n: int) -> Ints:
+def index_within_group(group: _Ints, n: int) -> _Ints:
     """Return each element's index, from 0, among the members of its group."""
-    starts = np.concatenate([[0], np.cumsum(np.bincount(kind, minlength=n))])
-    order = grouped(kind)
-    place = np.empty(len(kind), dtype=np.int64)
-    place[order] = np.arange(len(kind)) - starts[kind[order]]
-    return place
+    starts = np.concatenate([[0], np.cumsum(np.bincount(group, minlength=n))])
+    order = argsort_by_group(group)
+    index = np.empty(len(group), dtype=np.int64)
+    index[order] = np.arange(len(group)) - starts[group[order]]
+    return index
 
 
-def masks(chosen: NDArray[Any], n: int) -> NDArray[np.uint64]:
+def destination_masks(chosen: NDArray[Any], n: int) -> NDArray[np.uint64]:
     """Return the destinations of each message as a bit set."""
     words = (n + 63) // 64
     if chosen.ndim == 1:
@@ -56,8 +56,8 @@ def masks(chosen: NDArray[Any], n: int) -> NDArray[np.uint64]:
     return np.ascontiguousarray(np.packbits(padded, axis=1, bitorder="little")).view("<u8").astype(np.uint64)
 
 
-def events(sent: Floats, arrived: Floats) -> Ints:
+def merge_events(sent: _Floats, arrived: _Floats) -> _Ints:
     """Merge sends (m) and arrivals (~c) by time. At equal times, sends come first, then lower numbers."""
     time = np.concatenate([sent, arrived])
-    what = np.concatenate([np.arange(len(sent)), ~np.arange(len(arrived))])
-    return what[np.argsort(time, kind="stable")].astype(np.int64)
+    codes = np.concatenate([np.arange(len(sent)), ~np.arange(len(arrived))])
+    return codes[np.argsort(time, kind="stable")].astype(np.int64)

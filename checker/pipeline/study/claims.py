@@ -11,16 +11,25 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from itertools import pairwise
 
-from .statistics import Estimate, NothingMeasured, Row, Rows, crossing, estimate, exponent, paired
+from .statistics import (
+    Estimate,
+    NothingMeasured,
+    ResultRows,
+    Row,
+    estimate_mean,
+    estimate_paired,
+    find_crossing,
+    fit_exponent,
+)
 from .studies import LOADS
 
 HOLDS, VIOLATED, UNDECIDED, UNKNOWN = "holds", "fails", "undecided", "no data"
-NEARLY_LINEAR = 1.25
-BREAK_EVEN = 4 / 6
+MAX_LINEAR_EXPONENT = 1.25
+PRS_BREAK_EVEN = 4 / 6
 
 
 @dataclass(frozen=True)
-class Judgement:
+class ClaimResult:
     """The verdict on a claim, and in `figures` the numbers behind it. The verdict is holds, fails, no data, or
     undecided (an interval contains the limit, or there is only one seed)."""
 
@@ -30,7 +39,7 @@ class Judgement:
     figures: str
 
 
-class NoPoint(LookupError):
+class MissingPoint(LookupError):
     """A claim needs a simulation point that is not finished."""
 
 
@@ -41,42 +50,44 @@ class Claim:
     id: str
     statement: str
     criterion: str
-    judge: Callable[[Rows], tuple[str, str]]
+    evaluate: Callable[[ResultRows], tuple[str, str]]
 
 
-def judged(rows: Rows, missing: int = 0) -> list[Judgement]:
+def evaluate_claims(rows: ResultRows, missing: int = 0) -> list[ClaimResult]:
     """Evaluate all claims on the rows of one group. If any points are `missing`, no claim is decided, because each
     claim is about all points."""
     results = []
     for claim in CLAIMS:
         try:
-            verdict, figures = claim.judge(rows)
-        except (NothingMeasured, NoPoint) as reason:
+            verdict, figures = claim.evaluate(rows)
+        except (NothingMeasured, MissingPoint) as reason:
             verdict, figures = UNKNOWN, str(reason)
         except (IndexError, ValueError, ZeroDivisionError, KeyError):
             verdict, figures = UNKNOWN, "not all points are there"
         if missing and verdict in (HOLDS, VIOLATED):
             verdict, figures = UNDECIDED, f"{figures}; {missing} points are missing"
-        results.append(Judgement(claim.id, claim.criterion, verdict, figures))
+        results.append(ClaimResult(claim.id, claim.criterion, verdict, figures))
     return results
 
 
-def _loads(rows: Rows) -> list[str]:
+def _available_loads(rows: ResultRows) -> list[str]:
     return [load for load in LOADS if len(rows.where(load=load))]
 
 
-def _at(rows: Rows, algorithm: str, load: str, n: int) -> Rows:
+def _select_point(rows: ResultRows, algorithm: str, load: str, n: int) -> ResultRows:
     found = rows.where(algorithm=algorithm, load=load, processes=n)
     if not len(found):
-        raise NoPoint(f"there is no finished point of {algorithm}, {load}, n = {n}")
+        raise MissingPoint(f"there is no finished point of {algorithm}, {load}, n = {n}")
     return found
 
 
-def _ratio(rows: Rows, one: str, other: str, load: str, n: int, figure: str) -> Estimate:
-    return paired(_at(rows, one, load, n), _at(rows, other, load, n), figure, lambda x, y: x / y)
+def _paired_ratio(rows: ResultRows, one: str, other: str, load: str, n: int, metric: str) -> Estimate:
+    return estimate_paired(
+        _select_point(rows, one, load, n), _select_point(rows, other, load, n), metric, lambda x, y: x / y
+    )
 
 
-def _both(estimates: list[tuple[str, Estimate]], limit: float, below: bool = True) -> tuple[str, str]:
+def _check_limit(estimates: list[tuple[str, Estimate]], limit: float, below: bool = True) -> tuple[str, str]:
     """Check that all intervals lie below (or above) `limit`. Return the verdict, and a text on the worst estimate."""
     sign = 1 if below else -1
     verdicts = [
@@ -88,139 +99,154 @@ def _both(estimates: list[tuple[str, Estimate]], limit: float, below: bool = Tru
     ]  # fmt: skip
     verdict = VIOLATED if VIOLATED in verdicts else UNDECIDED if UNDECIDED in verdicts else HOLDS
     where, worst = max(estimates, key=lambda named: sign * named[1].mean)
-    return verdict, f"{'largest' if below else 'smallest'}: {worst.text(3)} ({where}){_alone(e for _, e in estimates)}"
+    return (
+        verdict,
+        f"{'largest' if below else 'smallest'}: {worst.format(3)} ({where}){_single_seed_note(e for _, e in estimates)}",
+    )
 
 
-def _alone(estimates: Iterable[Estimate]) -> str:
+def _single_seed_note(estimates: Iterable[Estimate]) -> str:
     """Return a remark if any estimate comes from a single seed, otherwise ""."""
     return "; one seed has no interval" if any(e.seeds < 2 for e in estimates) else ""
 
 
-def _fewest(figure: str) -> Callable[[Rows], tuple[str, str]]:
-    def judge(rows: Rows) -> tuple[str, str]:
+def _jang_is_lowest(metric: str) -> Callable[[ResultRows], tuple[str, str]]:
+    def check(rows: ResultRows) -> tuple[str, str]:
         ratios = [
-            (f"of {other}, {load}, n = {n}", _ratio(rows, "jang", other, load, n, figure))
-            for other in ("rst", "prs") for load in _loads(rows) for n in rows.values("processes")
+            (f"of {other}, {load}, n = {n}", _paired_ratio(rows, "jang", other, load, n, metric))
+            for other in ("rst", "prs") for load in _available_loads(rows) for n in rows.values("processes")
         ]  # fmt: skip
-        return _both(ratios, 1.0)
+        return _check_limit(ratios, 1.0)
 
-    return judge
+    return check
 
 
-def _advantage(rows: Rows) -> tuple[str, str]:
+def _check_multicast_advantage(rows: ResultRows) -> tuple[str, str]:
     gains = []
     for other in ("rst", "prs"):
         for n in rows.values("processes"):
-            one = _seeds(rows, other, "multicast", n)
-            two = _seeds(rows, other, "unicast", n)
+            one = _jang_ratio_by_seed(rows, other, "multicast", n)
+            two = _jang_ratio_by_seed(rows, other, "unicast", n)
             both = sorted(one.keys() & two.keys())
-            gains.append((f"against {other}, n = {n}", estimate(one[seed] / two[seed] for seed in both)))
-    return _both(gains, 1.0)
+            gains.append((f"against {other}, n = {n}", estimate_mean(one[seed] / two[seed] for seed in both)))
+    return _check_limit(gains, 1.0)
 
 
-def _seeds(rows: Rows, other: str, load: str, n: int) -> dict[int, float]:
-    one, two = _at(rows, "jang", load, n).by_seed("units"), _at(rows, other, load, n).by_seed("units")
+def _jang_ratio_by_seed(rows: ResultRows, other: str, load: str, n: int) -> dict[int, float]:
+    one, two = (
+        _select_point(rows, "jang", load, n).by_seed("units"),
+        _select_point(rows, other, load, n).by_seed("units"),
+    )
     return {seed: one[seed] / two[seed] for seed in one.keys() & two.keys()}
 
 
-def _jang_means(rows: Rows, figure: Callable[[Row], float | None]) -> list[tuple[str, Estimate]]:
+def _jang_means(rows: ResultRows, figure: Callable[[Row], float | None]) -> list[tuple[str, Estimate]]:
     """Return the mean of a figure of Jang's algorithm at each load and size, with the name of that point."""
     sizes = rows.values("processes")
-    return [(f"{load}, n = {n}", _at(rows, "jang", load, n).mean(figure)) for load in _loads(rows) for n in sizes]
+    return [
+        (f"{load}, n = {n}", _select_point(rows, "jang", load, n).mean(figure))
+        for load in _available_loads(rows)
+        for n in sizes
+    ]
 
 
-def _every_sender(rows: Rows) -> tuple[str, str]:
-    return _both(_jang_means(rows, lambda row: row["senders"] / row["processes"]), 0.999, below=False)
+def _check_every_sender(rows: ResultRows) -> tuple[str, str]:
+    return _check_limit(_jang_means(rows, lambda row: row["senders"] / row["processes"]), 0.999, below=False)
 
 
-def _by_destination(row: Row) -> float | None:
+def _dependents_per_destination(row: Row) -> float | None:
     """Return a copy's dependents divided by a send's destinations; None if no send was measured."""
     return row["units"] / row["copies_per_send"] if row["copies_per_send"] else None
 
 
-def _more_than_destinations(rows: Rows) -> tuple[str, str]:
-    return _both(_jang_means(rows, _by_destination), 1.0, below=False)
+def _check_more_than_destinations(rows: ResultRows) -> tuple[str, str]:
+    return _check_limit(_jang_means(rows, _dependents_per_destination), 1.0, below=False)
 
 
-def _sizes(rows: Rows) -> tuple[str, str]:
+def _check_dependent_size(rows: ResultRows) -> tuple[str, str]:
     """Check Jang's bytes per dependent. The byte model fixes those of RST at 4 and those of PRS at 6."""
-    verdict, figures = _both(_jang_means(rows, lambda row: row["bytes"] / row["units"]), 6.0, below=False)
+    verdict, figures = _check_limit(_jang_means(rows, lambda row: row["bytes"] / row["units"]), 6.0, below=False)
     return verdict, f"RST 4, PRS 6 bytes; Jang {figures}"
 
 
-def _break_even(rows: Rows) -> tuple[str, str]:
+def _check_prs_break_even(rows: ResultRows) -> tuple[str, str]:
     texts, verdicts, alone = [], [], ""
-    for load in _loads(rows):
+    for load in _available_loads(rows):
         sizes = rows.values("processes")
-        shares = [_at(rows, "prs", load, n).mean(lambda row, n=n: row["units"] / n**2) for n in sizes]  # type: ignore[misc]
+        shares = [_select_point(rows, "prs", load, n).mean(lambda row, n=n: row["units"] / n**2) for n in sizes]  # type: ignore[misc]
         grows = all(a.mean < b.mean for a, b in pairwise(shares))
-        near = 0.8 * BREAK_EVEN <= shares[-1].mean <= 1.25 * BREAK_EVEN
+        near = 0.8 * PRS_BREAK_EVEN <= shares[-1].mean <= 1.25 * PRS_BREAK_EVEN
         verdicts.append(HOLDS if grows and near else VIOLATED)
-        texts.append(f"{load}: {shares[0].text(3)} to {shares[-1].text(3)} of n^2, {'' if grows else 'not '}growing")
-        alone = alone or _alone(shares)
+        texts.append(
+            f"{load}: {shares[0].format(3)} to {shares[-1].format(3)} of n^2, {'' if grows else 'not '}growing"
+        )
+        alone = alone or _single_seed_note(shares)
     verdict = UNDECIDED if alone else HOLDS if set(verdicts) == {HOLDS} else VIOLATED
     return verdict, "; ".join(texts) + alone
 
 
-def _dearer(rows: Rows) -> tuple[str, str]:
+def _check_prs_overtakes_rst(rows: ResultRows) -> tuple[str, str]:
     sizes = rows.values("processes")
     seeds = rows.values("seed")
-    at = []
-    ratios = {n: _ratio_by_seed(rows, n) for n in sizes}
+    crossings = []
+    ratios = {n: _prs_ratio_by_seed(rows, n) for n in sizes}
     for seed in seeds:
-        passed = crossing(sizes, [ratios[n][seed] for n in sizes])
+        passed = find_crossing(sizes, [ratios[n][seed] for n in sizes])
         if passed is not None:
-            at.append(passed)
-    text = f"PRS / RST bytes {estimate(ratios[sizes[0]].values()).text(3)} at n = {sizes[0]}, "
-    text += f"{estimate(ratios[sizes[-1]].values()).text(3)} at n = {sizes[-1]}; "
+            crossings.append(passed)
+    text = f"PRS / RST bytes {estimate_mean(ratios[sizes[0]].values()).format(3)} at n = {sizes[0]}, "
+    text += f"{estimate_mean(ratios[sizes[-1]].values()).format(3)} at n = {sizes[-1]}; "
     if len(seeds) < 2:
         return UNDECIDED, text + "one seed has no interval"
-    if len(at) < len(seeds):
+    if len(crossings) < len(seeds):
         return VIOLATED, text + "PRS does not pass RST in between"
-    passed_at = estimate(at)
-    return (HOLDS if 20 <= passed_at.mean <= 30 else VIOLATED), f"{text}equal at n = {passed_at.text(1)}"
+    passed_at = estimate_mean(crossings)
+    return (HOLDS if 20 <= passed_at.mean <= 30 else VIOLATED), f"{text}equal at n = {passed_at.format(1)}"
 
 
-def _ratio_by_seed(rows: Rows, n: int) -> dict[int, float]:
-    one, two = _at(rows, "prs", "unicast", n).by_seed("bytes"), _at(rows, "rst", "unicast", n).by_seed("bytes")
+def _prs_ratio_by_seed(rows: ResultRows, n: int) -> dict[int, float]:
+    one, two = (
+        _select_point(rows, "prs", "unicast", n).by_seed("bytes"),
+        _select_point(rows, "rst", "unicast", n).by_seed("bytes"),
+    )
     return {seed: one[seed] / two[seed] for seed in one}
 
 
-def _linear(figure: str) -> Callable[[Rows], tuple[str, str]]:
-    def judge(rows: Rows) -> tuple[str, str]:
+def _jang_grows_linearly(metric: str) -> Callable[[ResultRows], tuple[str, str]]:
+    def check(rows: ResultRows) -> tuple[str, str]:
         exponents = []
-        for load in _loads(rows):
+        for load in _available_loads(rows):
             sizes = rows.values("processes")
-            by_seed = [_at(rows, "jang", load, n).by_seed(figure) for n in sizes]
-            exponents.append((load, estimate(exponent(sizes, [x[s] for x in by_seed]) for s in by_seed[0])))
-        verdict, _ = _both(exponents, NEARLY_LINEAR)
-        texts = "; ".join(f"{load}: n^{e.text(3)}" for load, e in exponents)
-        return verdict, texts + _alone(e for _, e in exponents)
+            by_seed = [_select_point(rows, "jang", load, n).by_seed(metric) for n in sizes]
+            exponents.append((load, estimate_mean(fit_exponent(sizes, [x[s] for x in by_seed]) for s in by_seed[0])))
+        verdict, _ = _check_limit(exponents, MAX_LINEAR_EXPONENT)
+        texts = "; ".join(f"{load}: n^{e.format(3)}" for load, e in exponents)
+        return verdict, texts + _single_seed_note(e for _, e in exponents)
 
-    return judge
+    return check
 
 
 CLAIMS = (
     Claim("C-J-F1", "Jang has the fewest dependents, in unicast and multicast",
-          "dependents of a copy, Jang's by RST's and by PRS's: the interval is below 1", _fewest("units")),
+          "dependents of a copy, Jang's by RST's and by PRS's: the interval is below 1", _jang_is_lowest("units")),
     Claim("C-J-F1 (advantage)", "the advantage is larger in multicast",
-          "the same ratio in multicast by that in unicast: the interval is below 1", _advantage),
+          "the same ratio in multicast by that in unicast: the interval is below 1", _check_multicast_advantage),
     Claim("C-J-F2", "there is at least one dependent of each sender",
-          "distinct senders on a copy by n: the interval is above 0.999", _every_sender),
+          "distinct senders on a copy by n: the interval is above 0.999", _check_every_sender),
     Claim("C-J-F2 (number)", "there are more dependents than destination processes",
-          "dependents of a copy by destinations of its message: the interval is above 1", _more_than_destinations),
+          "dependents of a copy by destinations of its message: the interval is above 1", _check_more_than_destinations),
     Claim("C-J-F3", "a dependent of RST is the smallest, of Jang the largest",
-          "bytes by dependents of Jang: the interval is above 6, which is PRS's", _sizes),
+          "bytes by dependents of Jang: the interval is above 6, which is PRS's", _check_dependent_size),
     Claim("C-J-F4", "PRS's dependents approach (4/6) n^2",
-          "PRS's dependents by n^2 grow with n and reach 0.8 to 1.25 times 4/6 at the largest n", _break_even),
+          "PRS's dependents by n^2 grow with n and reach 0.8 to 1.25 times 4/6 at the largest n", _check_prs_break_even),
     Claim("C-J-F5", "Jang's bytes are below RST's and PRS's",
-          "bytes of a copy, Jang's by RST's and by PRS's: the interval is below 1", _fewest("bytes")),
+          "bytes of a copy, Jang's by RST's and by PRS's: the interval is below 1", _jang_is_lowest("bytes")),
     Claim("C-J-F6", "in unicast PRS has more bytes than RST beyond n = 25",
-          "the ratio passes 1 between n = 20 and n = 30", _dearer),
+          "the ratio passes 1 between n = 20 and n = 30", _check_prs_overtakes_rst),
     Claim("C-J-F7", "Jang's bytes grow nearly linearly",
-          f"the exponent of a fit a * n^b to the bytes of a copy: the interval is below {NEARLY_LINEAR}",
-          _linear("bytes")),
+          f"the exponent of a fit a * n^b to the bytes of a copy: the interval is below {MAX_LINEAR_EXPONENT}",
+          _jang_grows_linearly("bytes")),
     Claim("C-J-B3", "Jang's dependents grow nearly linearly",
-          f"the exponent of a fit to the dependents of a copy: the interval is below {NEARLY_LINEAR}",
-          _linear("units")),
+          f"the exponent of a fit to the dependents of a copy: the interval is below {MAX_LINEAR_EXPONENT}",
+          _jang_grows_linearly("units")),
 )  # fmt: skip

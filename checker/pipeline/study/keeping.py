@@ -9,32 +9,32 @@ from typing import Any
 
 from ...errors import EnvironmentProblem, UsageError
 from ...formats.study import STUDY
-from ..places import Place, read_bytes, write_text
+from ..places import StoragePath, read_bytes, write_text
 from .points import Point
-from .statistics import Rows
-from .studies import BASE, Settings
-from .tables import finished, read_points
+from .statistics import ResultRows
+from .studies import BASE_GROUP, StudySettings
+from .tables import finished_keys, read_points
 
-NAME = "study.json"
-LARGEST = 1 << 20
+SETTINGS_FILE = "study.json"
+MAX_SETTINGS_BYTES = 1 << 20
 
 
-def open_study(out: Place, settings: Settings) -> list[Point]:
+def open_study(out: StoragePath, settings: StudySettings) -> list[Point]:
     """Save the settings in `out`, and return the study's points. An existing folder is resumed if it holds the same
     study and `settings` has at least as many seeds. The saved `base_only` is true only if it is requested and no point
     outside the base group is finished."""
     if out.exists() and not out.is_dir():
         raise UsageError(f"--out {out}: not a folder")
-    kept = settings
-    if (out / NAME).exists():
+    saved = settings
+    if (out / SETTINGS_FILE).exists():
         before = load_settings(out)
         if (before.study, before.scale) != (settings.study, settings.scale) or before.seeds > settings.seeds:
             raise UsageError(
                 f"--out {out} holds study {before.study}, scale {before.scale:g}, {before.seeds} seeds; it can only be "
                 "resumed as that, or with more seeds"
             )
-        others = {point.key for point in replace(settings, base_only=False).points() if point.group != BASE}
-        kept = replace(settings, base_only=settings.base_only and not others & finished(out))
+        others = {point.key for point in replace(settings, base_only=False).points() if point.group != BASE_GROUP}
+        saved = replace(settings, base_only=settings.base_only and not others & finished_keys(out))
     elif out.exists() and any(out.iterdir()):
         raise UsageError(f"--out {out}: not empty, and not a study")
     points = settings.points()
@@ -42,11 +42,11 @@ def open_study(out: Place, settings: Settings) -> list[Point]:
         out.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise EnvironmentProblem(f"{out}: cannot be written: {error.strerror}") from None
-    write_text(out / NAME, json.dumps(_document(kept), indent=2) + "\n")
+    write_text(out / SETTINGS_FILE, json.dumps(_settings_to_json(saved), indent=2) + "\n")
     return points
 
 
-def _document(settings: Settings) -> dict[str, Any]:
+def _settings_to_json(settings: StudySettings) -> dict[str, Any]:
     return STUDY.document(
         study=settings.study,
         scale=settings.scale,
@@ -56,30 +56,30 @@ def _document(settings: Settings) -> dict[str, Any]:
     )
 
 
-def load_settings(out: Place) -> Settings:
+def load_settings(out: StoragePath) -> StudySettings:
     """Read the settings of the study in `out`. Raises EnvironmentProblem if there is none."""
-    data = read_bytes(out / NAME, "study", LARGEST)
+    data = read_bytes(out / SETTINGS_FILE, "study", MAX_SETTINGS_BYTES)
     try:
         found = json.loads(data)
         if (found["format"], found["version"]) != (STUDY.name, STUDY.version):
             raise ValueError("another format or version")
         base_only = found.get("base_only", False) is True
-        return Settings(str(found["study"]), float(found["scale"]), int(found["seeds"]), base_only)
+        return StudySettings(str(found["study"]), float(found["scale"]), int(found["seeds"]), base_only)
     except (ValueError, KeyError, TypeError, RecursionError, UsageError) as error:
-        raise EnvironmentProblem(f"{out / NAME}: not the settings of a study: {error}") from None
+        raise EnvironmentProblem(f"{out / SETTINGS_FILE}: not the settings of a study: {error}") from None
 
 
-def load_rows(out: Place, base_only: bool = False) -> tuple[Settings, Rows, int]:
+def load_rows(out: StoragePath, base_only: bool = False) -> tuple[StudySettings, ResultRows, int]:
     """Return the settings, the rows of the finished points, and the number of unfinished points. `base_only` restricts
     them to the base group."""
     settings = load_settings(out)
     settings = replace(settings, base_only=settings.base_only or base_only)
     points = settings.points()
     rows = read_points(out, [point.key for point in points])
-    return settings, Rows(rows), len(points) - len(rows)
+    return settings, ResultRows(rows), len(points) - len(rows)
 
 
-def missing_points(settings: Settings, rows: Rows) -> dict[str, int]:
+def count_missing_points(settings: StudySettings, rows: ResultRows) -> dict[str, int]:
     """Count, for each group, the points that have no row."""
-    there = {row["key"] for row in rows.rows}
-    return dict(Counter(point.group for point in settings.points() if point.key not in there))
+    done = {row["key"] for row in rows.rows}
+    return dict(Counter(point.group for point in settings.points() if point.key not in done))

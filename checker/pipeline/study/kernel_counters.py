@@ -12,8 +12,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...engine.compiled import flat
-from .compiled import clear, copy, part
-from .drawing import fold
+from .compiled import clear_array, copy_array, kernel_helper
+from .drawing import hash_triple
 from .kernel_parts import READY, register
 from .workload import Schedule
 
@@ -28,7 +28,7 @@ class RST(NamedTuple):
     DELIV: Counts
 
 
-def rst(schedule: Schedule, slots: int) -> RST:
+def init_rst(schedule: Schedule, slots: int) -> RST:
     """Return RST's initial state, in which all counters are 0."""
     n = schedule.processes
     return RST(np.zeros((n, n, n), np.int32), np.zeros((slots, n, n), np.int32), np.zeros((n, n), np.int32))
@@ -37,7 +37,7 @@ def rst(schedule: Schedule, slots: int) -> RST:
 def rst_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
     """Attach the sender's matrix to message m, and count its copies as sent (steps s1, s2)."""
     n = schedule.processes
-    copy(a.ST[slot], a.SENT[i])
+    copy_array(a.ST[slot], a.SENT[i])
     for c in range(schedule.first[m], schedule.first[m + 1]):
         a.SENT[i, schedule.dest[c], i] += 1
         out.units[c] = n * n
@@ -69,7 +69,7 @@ def rst_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
     for d in range(schedule.processes):
         for k in range(schedule.processes):
             if a.ST[slot, d, k]:
-                total += fold(k, d, a.ST[slot, d, k])
+                total += hash_triple(k, d, a.ST[slot, d, k])
     return total
 
 
@@ -91,7 +91,7 @@ class PRS(NamedTuple):
     form: NDArray[np.bool_]
 
 
-def prs(schedule: Schedule, slots: int, readings: tuple[str, ...] = ()) -> PRS:
+def init_prs(schedule: Schedule, slots: int, readings: tuple[str, ...] = ()) -> PRS:
     """Return PRS's empty initial state. `readings` lists the non-default readings, such as PRS-2b."""
     n, changed = schedule.processes, set(readings)
     return PRS(
@@ -117,19 +117,19 @@ def prs_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None
     copies = range(schedule.first[m], schedule.first[m + 1])
     if a.form[LESS]:
         for c in copies:
-            pairs -= filled(a.CB[i, schedule.dest[c]])
+            pairs -= count_pairs(a.CB[i, schedule.dest[c]])
     for c in copies:
         d = schedule.dest[c]
-        own = filled(a.CB[i, d]) if a.form[LESS] else np.int32(0)
+        own = count_pairs(a.CB[i, d]) if a.form[LESS] else np.int32(0)
         out.units[c] = pairs + own
         out.bytes[c] = 6 * (pairs + own)
         if not a.form[UNITES]:
-            clear(a.CB[i, d])
+            clear_array(a.CB[i, d])
         a.CB[i, d, i] = schedule.number[m]
 
 
-@part
-def filled(row: Any) -> Any:
+@kernel_helper
+def count_pairs(row: Any) -> Any:
     """Count the pairs in one causal barrier CB[d]."""
     pairs = np.int32(0)
     for k in range(len(row)):
@@ -171,7 +171,7 @@ def prs_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
         addressed = (schedule.mask[m, d >> 6] >> np.uint64(d & 63)) & np.uint64(1) != np.uint64(0)
         for k in range(0 if addressed and d != j and a.form[LESS] else schedule.processes):
             if a.CBM[slot, d, k]:
-                total += fold(d, k, a.CBM[slot, d, k])
+                total += hash_triple(d, k, a.CBM[slot, d, k])
     return total
 
 

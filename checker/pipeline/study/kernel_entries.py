@@ -13,9 +13,20 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from .compiled import clear, part
-from .drawing import fold
-from .kernel_lists import ONE, Entries, blocked, carried, entries_of, has, keep, merged, ones, sent
+from .compiled import clear_array, kernel_helper
+from .drawing import hash_triple
+from .kernel_lists import (
+    ONE,
+    EntryLists,
+    allocate_entry_lists,
+    attach_list,
+    find_blocker,
+    has_bit,
+    is_carried,
+    merge_on_delivery,
+    popcount,
+    update_after_send,
+)
 from .kernel_parts import register
 from .workload import Schedule
 
@@ -23,40 +34,40 @@ from .workload import Schedule
 class KS(NamedTuple):
     """KS's state: the log of each process (LOG) and the entries on each message (O_M)."""
 
-    entries: Entries
+    entries: EntryLists
 
 
 class Jang(NamedTuple):
     """Jang's state: the causal information of each process (CI) and on each message (CI_m)."""
 
-    tuples: Entries
+    tuples: EntryLists
 
 
-def ks(schedule: Schedule, slots: int, room: int) -> KS:
+def init_ks(schedule: Schedule, slots: int, room: int) -> KS:
     """Return KS's initial state, an empty entry (s, 0) for every sender. `room` is the capacity of each list."""
-    entries = entries_of(schedule, slots, room)
+    entries = allocate_entry_lists(schedule, slots, room)
     n = schedule.processes
     entries.key[:, :, :n] = np.arange(n) << 32
     entries.size[:] = n
     return KS(entries)
 
 
-def jang(schedule: Schedule, slots: int, room: int) -> Jang:
+def init_jang(schedule: Schedule, slots: int, room: int) -> Jang:
     """Return Jang's initial state, with empty lists. `room` is the capacity of each list."""
-    return Jang(entries_of(schedule, slots, room))
+    return Jang(allocate_entry_lists(schedule, slots, room))
 
 
 def ks_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
     """Attach the sender's log to message m, record the sizes of its copies, and update the log (procedure SND)."""
     e = a.entries
-    size = keep(e, i, slot)
+    size = attach_list(e, i, slot)
     if size >= 0:
-        ks_sizes(e, schedule, out, m, slot, size)
-        sent(e, schedule, i, m, size, True)
+        record_ks_sizes(e, schedule, out, m, slot, size)
+        update_after_send(e, schedule, i, m, size, True)
 
 
-@part
-def ks_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> None:
+@kernel_helper
+def record_ks_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> None:
     """Record each copy's size: the part common to all copies, plus the part that d gets because d is in some D."""
     words, Dests = e.D.shape[3], schedule.mask[m]
     units = ids = entries = filled = senders = 0
@@ -67,7 +78,7 @@ def ks_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> N
         blank = True
         for w in range(words):
             common = e.held_D[slot, x, w] & ~Dests[w]
-            ids += ones(common)
+            ids += popcount(common)
             blank = blank and common == np.uint64(0)
         newest = x + 1 == size or (e.held_key[slot, x + 1] >> 32) != (e.held_key[slot, x] >> 32)
         senders += newest
@@ -76,13 +87,13 @@ def ks_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> N
         for w in range(words):
             own = e.held_D[slot, x, w] & Dests[w]
             while own != np.uint64(0):
-                d = (w << 6) + ones((own & (~own + ONE)) - ONE)
+                d = (w << 6) + popcount((own & (~own + ONE)) - ONE)
                 own &= own - ONE
                 e.scratch[0, d] += 1
                 e.scratch[1, d] += blank and not newest
                 e.scratch[2, d] += blank
         if newest:
-            units += ks_units(e, Dests, slot, begin, x + 1)
+            units += count_ks_units(e, Dests, slot, begin, x + 1)
             begin = x + 1
     for c in range(schedule.first[m], schedule.first[m + 1]):
         d = schedule.dest[c]
@@ -94,30 +105,30 @@ def ks_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> N
             out.parts[3] += senders
 
 
-@part
-def ks_units(e: Any, Dests: Any, slot: int, begin: int, end: int) -> int:
+@kernel_helper
+def count_ks_units(e: Any, Dests: Any, slot: int, begin: int, end: int) -> int:
     """Return one sender's units (nd, distinct destinations) common to all copies; add each copy's own to `scratch`."""
     common = 0
     for w in range(len(Dests)):
         union = np.uint64(0)
         for x in range(begin, end):
             union |= e.held_D[slot, x, w]
-        common += ones(union & ~Dests[w])
+        common += popcount(union & ~Dests[w])
         own = union & Dests[w]
         while own != np.uint64(0):
-            e.scratch[3, (w << 6) + ones((own & (~own + ONE)) - ONE)] += 1
+            e.scratch[3, (w << 6) + popcount((own & (~own + ONE)) - ONE)] += 1
             own &= own - ONE
     return common
 
 
 def ks_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
     """Return a sender whose earlier message j still lacks, or READY (step RCV(1))."""
-    return blocked(a.entries, j, slot)
+    return find_blocker(a.entries, j, slot)
 
 
 def ks_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
     """Merge the copy's entries into j's log (steps RCV(2) to RCV(5))."""
-    merged(a.entries, schedule, j, i, m, slot, True)
+    merge_on_delivery(a.entries, schedule, j, i, m, slot, True)
 
 
 def ks_failed(a: Any) -> bool:
@@ -127,21 +138,21 @@ def ks_failed(a: Any) -> bool:
 
 def ks_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
     """Hash O_M on the copy to j: (s, t, 0) for each entry, and (s, t, 1 + d) for each destination d in it."""
-    return of_entries(a.entries, schedule, j, m, slot, True)
+    return hash_entries(a.entries, schedule, j, m, slot, True)
 
 
-@part
-def of_entries(e: Any, schedule: Any, j: int, m: int, slot: int, ks: bool) -> Any:
+@kernel_helper
+def hash_entries(e: Any, schedule: Any, j: int, m: int, slot: int, is_ks: bool) -> Any:
     """Return the digest of the entries on the copy of m to j."""
     total = np.uint64(0)
     for x in range(e.held[slot]):
         k, t = e.held_key[slot, x] >> 32, e.held_key[slot, x] & 0xFFFFFFFF
         newest = x + 1 == e.held[slot] or (e.held_key[slot, x + 1] >> 32) != k
-        if newest or carried(e.held_D[slot, x], schedule.mask[m], j, ks):
-            total += fold(k, t, 0)
+        if newest or is_carried(e.held_D[slot, x], schedule.mask[m], j, is_ks):
+            total += hash_triple(k, t, 0)
             for d in range(schedule.processes):
-                if has(e.held_D[slot, x], d) and (not has(schedule.mask[m], d) or (ks and d == j)):
-                    total += fold(k, t, 1 + d)
+                if has_bit(e.held_D[slot, x], d) and (not has_bit(schedule.mask[m], d) or (is_ks and d == j)):
+                    total += hash_triple(k, t, 1 + d)
     return total
 
 
@@ -151,27 +162,27 @@ register(KS, send=ks_send, blocker=ks_blocker, deliver=ks_deliver, digest=ks_dig
 def jang_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
     """Attach the sender's list to message m, record the sizes of its copies, and update the list (procedure SEND)."""
     e = a.tuples
-    size = keep(e, i, slot)
+    size = attach_list(e, i, slot)
     if size >= 0:
-        jang_sizes(e, schedule, out, m, slot, size)
-        sent(e, schedule, i, m, size, False)
+        record_jang_sizes(e, schedule, out, m, slot, size)
+        update_after_send(e, schedule, i, m, size, False)
 
 
-@part
-def jang_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> None:
+@kernel_helper
+def record_jang_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) -> None:
     """Record each copy's size. All copies carry the same CI_m; the delivery constraints (DC) differ by destination."""
     words, Dests = e.D.shape[3], schedule.mask[m]
     tuples = ids = filled = senders = 0
-    clear(e.scratch[0])
+    clear_array(e.scratch[0])
     for x in range(size):
         blank = True
         for w in range(words):
             left = e.held_D[slot, x, w] & ~Dests[w]
-            ids += ones(left)
+            ids += popcount(left)
             blank = blank and left == np.uint64(0)
             struck = e.held_D[slot, x, w] & Dests[w]
             while struck != np.uint64(0):
-                e.scratch[0, (w << 6) + ones((struck & (~struck + ONE)) - ONE)] += 1
+                e.scratch[0, (w << 6) + popcount((struck & (~struck + ONE)) - ONE)] += 1
                 struck &= struck - ONE
         newest = x + 1 == size or (e.held_key[slot, x + 1] >> 32) != (e.held_key[slot, x] >> 32)
         senders += newest
@@ -190,12 +201,12 @@ def jang_sizes(e: Any, schedule: Any, out: Any, m: int, slot: int, size: int) ->
 
 def jang_blocker(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> int:
     """Return a sender whose earlier message j still lacks, or READY (step R1)."""
-    return blocked(a.tuples, j, slot)
+    return find_blocker(a.tuples, j, slot)
 
 
 def jang_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
     """Merge the copy's entries into j's list (steps R3 to R9)."""
-    merged(a.tuples, schedule, j, i, m, slot, False)
+    merge_on_delivery(a.tuples, schedule, j, i, m, slot, False)
 
 
 def jang_failed(a: Any) -> bool:
@@ -206,10 +217,10 @@ def jang_failed(a: Any) -> bool:
 def jang_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
     """Hash CI_m as `ks_digest` does, and add (n + k, t, 0) for each delivery constraint (k, t) in DC_m."""
     e = a.tuples
-    total = of_entries(e, schedule, j, m, slot, False)
+    total = hash_entries(e, schedule, j, m, slot, False)
     for x in range(e.held[slot]):
-        if has(e.held_D[slot, x], j):
-            total += fold(schedule.processes + (e.held_key[slot, x] >> 32), e.held_key[slot, x] & 0xFFFFFFFF, 0)
+        if has_bit(e.held_D[slot, x], j):
+            total += hash_triple(schedule.processes + (e.held_key[slot, x] >> 32), e.held_key[slot, x] & 0xFFFFFFFF, 0)
     return total
 
 

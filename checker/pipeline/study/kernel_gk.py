@@ -11,8 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...engine.compiled import flat
-from .compiled import copy
-from .drawing import fold
+from .compiled import copy_array
+from .drawing import hash_triple
 from .kernel_parts import READY, register
 from .workload import Schedule
 
@@ -31,7 +31,7 @@ class GK(NamedTuple):
     MCV: NDArray[np.int64]
 
 
-def gk(schedule: Schedule, slots: int) -> GK:
+def init_gk(schedule: Schedule, slots: int) -> GK:
     """Return GK's initial state, before any event."""
     n = schedule.processes
     return GK(
@@ -56,8 +56,8 @@ def gk_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
             PREV[x] += CONC[x]
             CONC[x] = 0
         a.MCV[i] = a.event[i]
-    copy(a.SP[slot], a.PREV[i])
-    copy(a.SC[slot], a.CONC[i])
+    copy_array(a.SP[slot], a.PREV[i])
+    copy_array(a.SC[slot], a.CONC[i])
     for c in range(schedule.first[m], schedule.first[m + 1]):
         out.units[c] = 2 * n * n
         out.bytes[c] = 8 * n * n
@@ -94,9 +94,9 @@ def gk_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
     for d in range(n):
         for k in range(n):
             if a.SP[slot, d, k]:
-                total += fold(k, d, a.SP[slot, d, k])
+                total += hash_triple(k, d, a.SP[slot, d, k])
             if a.SC[slot, d, k]:
-                total += fold(n + k, d, a.SC[slot, d, k])
+                total += hash_triple(n + k, d, a.SC[slot, d, k])
     return total
 
 

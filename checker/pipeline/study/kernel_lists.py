@@ -12,14 +12,14 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from .compiled import copy, part
+from .compiled import copy_array, kernel_helper
 from .kernel_parts import READY
 from .workload import Schedule
 
 ONE = np.uint64(1)
 
 
-class Entries(NamedTuple):
+class EntryLists(NamedTuple):
     """All entry lists. Process p's list is double-buffered in half turn[p]: size[., p] entries with key s * 2^32 + t
     and bit set D. A message's list: held[slot] entries in held_key and held_D. last[p, k]: k's last message delivered
     at p (SR or DLV in the papers). scratch: counters by destination. flag[0]: 1 after a list overflowed."""
@@ -36,16 +36,16 @@ class Entries(NamedTuple):
     flag: NDArray[np.int8]
 
 
-def entries_of(schedule: Schedule, slots: int, room: int) -> Entries:
+def allocate_entry_lists(schedule: Schedule, slots: int, capacity: int) -> EntryLists:
     """Allocate empty lists that hold up to `capacity` entries each."""
     n, words = schedule.processes, schedule.mask.shape[1]
-    return Entries(
-        np.zeros((2, n, room), np.int64),
-        np.zeros((2, n, room, words), np.uint64),
+    return EntryLists(
+        np.zeros((2, n, capacity), np.int64),
+        np.zeros((2, n, capacity, words), np.uint64),
         np.zeros((2, n), np.int32),
         np.zeros(n, np.int8),
-        np.zeros((slots, room), np.int64),
-        np.zeros((slots, room, words), np.uint64),
+        np.zeros((slots, capacity), np.int64),
+        np.zeros((slots, capacity, words), np.uint64),
         np.zeros(slots, np.int32),
         np.zeros((n, n), np.int32),
         np.zeros((4, n), np.int64),
@@ -53,8 +53,8 @@ def entries_of(schedule: Schedule, slots: int, room: int) -> Entries:
     )
 
 
-@part
-def ones(x: Any) -> Any:
+@kernel_helper
+def popcount(x: Any) -> Any:
     """Count the set bits of a word."""
     x = x - ((x >> np.uint64(1)) & np.uint64(0x5555555555555555))
     x = (x & np.uint64(0x3333333333333333)) + ((x >> np.uint64(2)) & np.uint64(0x3333333333333333))
@@ -62,14 +62,14 @@ def ones(x: Any) -> Any:
     return np.int64((x * np.uint64(0x0101010101010101)) >> np.uint64(56))
 
 
-@part
-def has(D: Any, d: int) -> bool:
+@kernel_helper
+def has_bit(D: Any, d: int) -> bool:
     """Return whether process d is in the bit set D."""
     return (D[d >> 6] >> np.uint64(d & 63)) & ONE != np.uint64(0)
 
 
-@part
-def empty(D: Any) -> bool:
+@kernel_helper
+def is_empty_set(D: Any) -> bool:
     """Return whether the bit set D is empty."""
     for w in range(len(D)):
         if D[w] != np.uint64(0):
@@ -77,8 +77,8 @@ def empty(D: Any) -> bool:
     return True
 
 
-@part
-def blocked(e: Any, j: int, slot: int) -> int:
+@kernel_helper
+def find_blocker(e: Any, j: int, slot: int) -> int:
     """Return the sender of an entry that names j and is still undelivered there, or READY (RCV(1), R1)."""
     word, bit, last = j >> 6, ONE << np.uint64(j & 63), e.last[j]
     keys, D = e.held_key[slot], e.held_D[slot]
@@ -88,8 +88,8 @@ def blocked(e: Any, j: int, slot: int) -> int:
     return READY
 
 
-@part
-def keep(e: Any, i: int, slot: int) -> int:
+@kernel_helper
+def attach_list(e: Any, i: int, slot: int) -> int:
     """Copy i's list to the message in `slot`. Return its length, or -1 if the list has no space for another entry."""
     turn = e.turn[i]
     size = e.size[turn, i]
@@ -97,13 +97,13 @@ def keep(e: Any, i: int, slot: int) -> int:
         e.flag[0] = 1
         return -1
     e.held[slot] = size
-    copy(e.held_key[slot, :size], e.key[turn, i, :size])
-    copy(e.held_D[slot, :size], e.D[turn, i, :size])
+    copy_array(e.held_key[slot, :size], e.key[turn, i, :size])
+    copy_array(e.held_D[slot, :size], e.D[turn, i, :size])
     return size
 
 
-@part
-def sent(e: Any, schedule: Any, i: int, m: int, size: int, own_purged: bool) -> None:
+@kernel_helper
+def update_after_send(e: Any, schedule: Any, i: int, m: int, size: int, own_purged: bool) -> None:
     """Remove Dests from the sender's entries, purge old empty ones, and add m's entry (SND(3) to SND(5); S2, S3, S5).
 
     KS purges after adding the entry of m (`own_purged`), and Jang before.
@@ -115,7 +115,7 @@ def sent(e: Any, schedule: Any, i: int, m: int, size: int, own_purged: bool) -> 
     for x in range(size):
         key = A[x]
         if not placed and key > own:
-            at, placed = appended(C, CD, at, own, Dests), True
+            at, placed = append_entry(C, CD, at, own, Dests), True
         newest = x + 1 == size or (A[x + 1] >> 32) != (key >> 32)
         blank = True
         for w in range(words):
@@ -125,13 +125,13 @@ def sent(e: Any, schedule: Any, i: int, m: int, size: int, own_purged: bool) -> 
             C[at] = key
             at += 1
     if not placed:
-        at = appended(C, CD, at, own, Dests)
+        at = append_entry(C, CD, at, own, Dests)
     e.size[new, i] = at
     e.turn[i] = new
 
 
-@part
-def appended(C: Any, CD: Any, at: int, key: int, D: Any) -> int:
+@kernel_helper
+def append_entry(C: Any, CD: Any, at: int, key: int, D: Any) -> int:
     """Write an entry at index `at` of the keys C and sets CD, and return the next index."""
     C[at] = key
     for w in range(len(D)):
@@ -139,12 +139,12 @@ def appended(C: Any, CD: Any, at: int, key: int, D: Any) -> int:
     return at + 1
 
 
-@part
-def merged(e: Any, schedule: Any, j: int, i: int, m: int, slot: int, ks: bool) -> None:
+@kernel_helper
+def merge_on_delivery(e: Any, schedule: Any, j: int, i: int, m: int, slot: int, is_ks: bool) -> None:
     """Merge the entries on the copy of m into j's list, sender by sender (RCV(2) to RCV(5); R3 to R9)."""
     e.last[j, i] = schedule.number[m]
     old, new = e.turn[j], 1 - e.turn[j]
-    size, held, room, at = e.size[old, j], e.held[slot], e.key.shape[2], 0
+    size, held, capacity, at = e.size[old, j], e.held[slot], e.key.shape[2], 0
     A, AD, B, BD = e.key[old, j], e.D[old, j], e.held_key[slot], e.held_D[slot]
     C, CD, Dests = e.key[new, j], e.D[new, j], schedule.mask[m]
     own = (np.int64(i) << 32) + schedule.number[m]
@@ -156,25 +156,25 @@ def merged(e: Any, schedule: Any, j: int, i: int, m: int, slot: int, ks: bool) -
             x_end += 1
         while y_end < held and B[y_end] < above:
             y_end += 1
-        if at + x_end - x + y_end - y + 2 >= room:
+        if at + x_end - x + y_end - y + 2 >= capacity:
             e.flag[0] = 1
             return
         begin = at
         last_y = own if k == i else (B[y_end - 1] if y_end > y else np.int64(-1))
-        at = united(A, AD, x, x_end, B, BD, y, y_end, last_y, own, Dests, C, CD, at, j, ks)
+        at = merge_sender_entries(A, AD, x, x_end, B, BD, y, y_end, last_y, own, Dests, C, CD, at, j, is_ks)
         if k == i:
-            at = with_own(C, CD, begin, at, own, A[x_end - 1] if x_end > x else np.int64(-1), Dests, j)
+            at = add_own_entry(C, CD, begin, at, own, A[x_end - 1] if x_end > x else np.int64(-1), Dests, j)
         if at > begin + 1:
-            at = pruned(C, CD, begin, at, ks)
+            at = prune_entries(C, CD, begin, at, is_ks)
         x, y = x_end, y_end
     e.size[new, j] = at
     e.turn[j] = new
 
 
-@part
-def united(
+@kernel_helper
+def merge_sender_entries(
     A: Any, AD: Any, x: int, x_end: int, B: Any, BD: Any, y: int, y_end: int, last_y: int, own: int, Dests: Any, C: Any,
-    CD: Any, at: int, j: int, ks: bool,
+    CD: Any, at: int, j: int, is_ks: bool,
 ) -> int:  # fmt: skip
     """Merge one sender's entries from the list (keys A, sets AD, from x) and from m (B, BD, from y) into C, CD at `at`.
     Return the next index (RCV(4); R5 to R7).
@@ -187,7 +187,7 @@ def united(
     while x < x_end or y < y_end:
         key = A[x] if x < x_end else B[y]
         if y < y_end and B[y] <= key:
-            if y == y_end - 1 or carried(BD[y], Dests, j, ks):
+            if y == y_end - 1 or is_carried(BD[y], Dests, j, is_ks):
                 if x < x_end and A[x] == B[y]:
                     for w in range(words):
                         CD[at, w] = AD[x, w] & BD[y, w] & ~Dests[w]
@@ -210,32 +210,32 @@ def united(
     return at
 
 
-@part
-def with_own(C: Any, CD: Any, begin: int, at: int, own: int, last_x: int, Dests: Any, j: int) -> int:
+@kernel_helper
+def add_own_entry(C: Any, CD: Any, begin: int, at: int, own: int, last_x: int, Dests: Any, j: int) -> int:
     """Add m's own entry, without j, as the copy's latest of its sender; return the next index (RCV(3); R4).
 
     If the list already has this entry, keep their common ids. If it has only later ones of that sender, add nothing.
     """
-    place = at - 1
-    while place >= begin and C[place] > own:
-        place -= 1
-    if place >= begin and C[place] == own:
+    index = at - 1
+    while index >= begin and C[index] > own:
+        index -= 1
+    if index >= begin and C[index] == own:
         for w in range(len(Dests)):
-            CD[place, w] &= Dests[w]
+            CD[index, w] &= Dests[w]
     elif own < last_x:
         return at
     else:
-        place = at
-        C[place] = own
+        index = at
+        C[index] = own
         for w in range(len(Dests)):
-            CD[place, w] = Dests[w]
+            CD[index, w] = Dests[w]
         at += 1
-    CD[place, j >> 6] &= ~(ONE << np.uint64(j & 63))
+    CD[index, j >> 6] &= ~(ONE << np.uint64(j & 63))
     return at
 
 
-@part
-def carried(D: Any, Dests: Any, j: int, ks: bool) -> bool:
+@kernel_helper
+def is_carried(D: Any, Dests: Any, j: int, is_ks: bool) -> bool:
     """Return whether the copy to j carries an entry that is not its sender's newest. Empty ones are purged.
 
     For KS, j itself also keeps the entry non-empty if j is in D.
@@ -243,14 +243,14 @@ def carried(D: Any, Dests: Any, j: int, ks: bool) -> bool:
     for w in range(len(D)):
         if D[w] & ~Dests[w] != np.uint64(0):
             return True
-    return ks and has(D, j)
+    return is_ks and has_bit(D, j)
 
 
-@part
-def pruned(C: Any, CD: Any, begin: int, end: int, ks: bool) -> int:
+@kernel_helper
+def prune_entries(C: Any, CD: Any, begin: int, end: int, is_ks: bool) -> int:
     """Drop one sender's empty entries in begin..end, except the newest; return the next index (RCV(5); R8, R9)."""
     words = CD.shape[1]
-    if not ks:
+    if not is_ks:
         for w in range(words):
             later = np.uint64(0)
             for x in range(end - 1, begin - 1, -1):
@@ -259,7 +259,7 @@ def pruned(C: Any, CD: Any, begin: int, end: int, ks: bool) -> int:
                 later |= D
     at = begin
     for x in range(begin, end):
-        if x == end - 1 or not empty(CD[x]):
+        if x == end - 1 or not is_empty_set(CD[x]):
             if at != x:
                 C[at] = C[x]
                 for w in range(words):

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ...engine.compiled import Choice
-from .compiled import part
+from ...engine.compiled import KernelDispatch
+from .compiled import kernel_helper
 
-PARTS = {
+OPERATIONS = {
     "send": ("schedule", "out", "i", "m", "slot"),
     "blocker": ("schedule", "j", "i", "m", "slot"),
     "deliver": ("schedule", "j", "i", "m", "slot"),
@@ -38,55 +38,55 @@ READY = -1
 ANY = -3
 
 
-@part
+@kernel_helper
 def _no_signals(a: Any) -> int:
     return 0
 
 
-@part
+@kernel_helper
 def _no_emission(a: Any, e: int) -> tuple[int, int]:
     return 0, 0
 
 
-@part
-def _no_size(a: Any, slot: int) -> tuple[int, int]:
+@kernel_helper
+def _no_signal_size(a: Any, slot: int) -> tuple[int, int]:
     return 0, 0
 
 
-@part
+@kernel_helper
 def _never_blocked(a: Any, j: int, slot: int) -> int:
     return READY
 
 
-@part
-def _nothing(a: Any, j: int, i: int, slot: int) -> None:
+@kernel_helper
+def _ignore_signal(a: Any, j: int, i: int, slot: int) -> None:
     pass
 
 
-@part
-def _never(a: Any) -> bool:
+@kernel_helper
+def _never_fails(a: Any) -> bool:
     return False
 
 
-NOTHING: dict[str, Any] = {
+DEFAULT_OPERATIONS: dict[str, Any] = {
     "emitted": _no_signals,
     "emission": _no_emission,
-    "signal_size": _no_size,
+    "signal_size": _no_signal_size,
     "signal_blocker": _never_blocked,
-    "signal_receive": _nothing,
-    "failed": _never,
+    "signal_receive": _ignore_signal,
+    "failed": _never_fails,
 }
 
 
-CHOICES = {name: Choice(name, parameters) for name, parameters in PARTS.items()}
+DISPATCHERS = {name: KernelDispatch(name, parameters) for name, parameters in OPERATIONS.items()}
 
 
-def register(arrays: type, **functions: Callable[..., Any]) -> None:
+def register(state_type: type, **functions: Callable[..., Any]) -> None:
     """Register `functions` as the operations of the algorithm whose state has the type `state_type`."""
-    for name, choice in CHOICES.items():
-        choice.functions[arrays] = part(functions[name]) if name in functions else NOTHING[name]
+    for name, choice in DISPATCHERS.items():
+        choice.functions[state_type] = kernel_helper(functions[name]) if name in functions else DEFAULT_OPERATIONS[name]
 
 
-send, blocker, deliver, digest = (CHOICES[name] for name in ("send", "blocker", "deliver", "digest"))
-emitted, emission, signal_size = (CHOICES[name] for name in ("emitted", "emission", "signal_size"))
-signal_blocker, signal_receive, failed = (CHOICES[name] for name in ("signal_blocker", "signal_receive", "failed"))
+send, blocker, deliver, digest = (DISPATCHERS[name] for name in ("send", "blocker", "deliver", "digest"))
+emitted, emission, signal_size = (DISPATCHERS[name] for name in ("emitted", "emission", "signal_size"))
+signal_blocker, signal_receive, failed = (DISPATCHERS[name] for name in ("signal_blocker", "signal_receive", "failed"))

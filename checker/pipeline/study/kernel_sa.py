@@ -11,8 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...errors import ConfigurationError
-from .compiled import clear, copy, part
-from .drawing import fold
+from .compiled import clear_array, copy_array, kernel_helper
+from .drawing import hash_triple
 from .kernel_parts import READY, register
 from .workload import Schedule
 
@@ -36,7 +36,7 @@ class SA(NamedTuple):
     number: NDArray[np.int64]
 
 
-def sa(schedule: Schedule, slots: int, room: int, thresholds: tuple[int, ...]) -> SA:
+def init_sa(schedule: Schedule, slots: int, room: int, thresholds: tuple[int, ...]) -> SA:
     """Return SA's initial state. `thresholds`: K per process, or one for all. `room`: the most signals in transit.
 
     Raises ConfigurationError.
@@ -65,27 +65,27 @@ def sa_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:
     """Attach the matrix to m and reset its destinations' columns (steps u1, u2), then send any signals (x1, x2)."""
     total = a.total[i]
     a.number[1] = 0
-    copy(a.Mm[slot], a.M[i])
+    copy_array(a.Mm[slot], a.M[i])
     a.total_m[slot] = total
     for c in range(schedule.first[m], schedule.first[m + 1]):
         out.units[c] = total
         out.bytes[c] = 8 * total
-        replace(a, i, schedule.dest[c])
-    shed(a, i)
+        reset_column(a, i, schedule.dest[c])
+    shrink_matrix(a, i)
 
 
-@part
-def replace(a: Any, i: int, j: int) -> None:
+@kernel_helper
+def reset_column(a: Any, i: int, j: int) -> None:
     """Replace column j of i's matrix by i's own entry, incremented for this message (step u2)."""
     own = a.M[i, j, i]
-    clear(a.M[i, j])
+    clear_array(a.M[i, j])
     a.M[i, j, i] = own + 1
     a.total[i] += 1 - a.filled[i, j]
     a.filled[i, j] = 1
 
 
-@part
-def shed(a: Any, i: int) -> None:
+@kernel_helper
+def shrink_matrix(a: Any, i: int) -> None:
     """Send signals until i's matrix has at most K entries, or no signal would shrink it (steps x1, x2)."""
     while a.total[i] > a.K[i]:
         victim, most = -1, 1
@@ -99,12 +99,12 @@ def shed(a: Any, i: int) -> None:
             return
         a.number[0] -= 1
         slot = a.free[a.number[0]]
-        copy(a.column[slot], a.M[i, victim])
+        copy_array(a.column[slot], a.M[i, victim])
         a.to[a.number[1]] = victim
         a.at[a.number[1]] = slot
         a.number[1] += 1
         before = a.total[i]
-        replace(a, i, victim)
+        reset_column(a, i, victim)
         if a.total[i] >= before:
             return
 
@@ -125,7 +125,7 @@ def sa_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None
     for d in range(n):
         filled = 0
         if d == j:
-            clear(M[d])
+            clear_array(M[d])
         elif (schedule.mask[m, d >> 6] >> np.uint64(d & 63)) & np.uint64(1) != np.uint64(0):
             M[d, i] = max(M[d, i], Mm[d, i] + 1)
             for k in range(n):
@@ -137,7 +137,7 @@ def sa_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None
         a.total[j] += filled - a.filled[j, d]
         a.filled[j, d] = filled
     a.DELIV[j, i] += 1
-    shed(a, j)
+    shrink_matrix(a, j)
 
 
 def sa_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
@@ -146,7 +146,7 @@ def sa_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
     for b in range(schedule.processes):
         for k in range(schedule.processes):
             if a.Mm[slot, b, k]:
-                total += fold(k, b, a.Mm[slot, b, k])
+                total += hash_triple(k, b, a.Mm[slot, b, k])
     return total
 
 

@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from .compiled import copy, part
-from .drawing import fold
+from .compiled import copy_array, kernel_helper
+from .drawing import hash_triple
 from .kernel_parts import ANY, READY, register
 from .workload import Schedule
 
@@ -28,7 +28,7 @@ class SES(NamedTuple):
     hasM: NDArray[np.bool_]
 
 
-def ses(schedule: Schedule, slots: int) -> SES:
+def init_ses(schedule: Schedule, slots: int) -> SES:
     """Return SES's initial state: all clocks are 0, and no destination has a vector."""
     n = schedule.processes
     return SES(
@@ -45,18 +45,18 @@ def ses_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None
     """Tick the clock, attach it and the vectors to m, and store it as each destination's vector (steps s1 to s3)."""
     n = schedule.processes
     a.T[i, i] += 1
-    copy(a.tm[slot], a.T[i])
-    copy(a.hasM[slot], a.has[i])
+    copy_array(a.tm[slot], a.T[i])
+    copy_array(a.hasM[slot], a.has[i])
     pairs = 0
     for d in range(n):
         if a.has[i, d]:
             pairs += 1
-            copy(a.VM[slot, d], a.V[i, d])
+            copy_array(a.VM[slot, d], a.V[i, d])
     for c in range(schedule.first[m], schedule.first[m + 1]):
         d = schedule.dest[c]
         out.units[c] = n * (1 + pairs)
         out.bytes[c] = 4 * n * (1 + pairs) + 2 * pairs
-        copy(a.V[i, d], a.T[i])
+        copy_array(a.V[i, d], a.T[i])
         a.has[i, d] = True
 
 
@@ -74,20 +74,20 @@ def ses_deliver(a: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> Non
     n = schedule.processes
     for d in range(n):
         if a.hasM[slot, d] and d != j:
-            raise_to(a, j, d, a.VM[slot, d])
+            merge_vector(a, j, d, a.VM[slot, d])
     for c in range(schedule.first[m], schedule.first[m + 1]):
         if schedule.dest[c] != j:
-            raise_to(a, j, schedule.dest[c], a.tm[slot])
+            merge_vector(a, j, schedule.dest[c], a.tm[slot])
     for k in range(n):
         a.T[j, k] = max(a.T[j, k], a.tm[slot, k])
 
 
-@part
-def raise_to(a: Any, j: int, d: int, v: Any) -> None:
+@kernel_helper
+def merge_vector(a: Any, j: int, d: int, v: Any) -> None:
     """Set j's vector for destination d to its element-wise maximum with v."""
     if not a.has[j, d]:
         a.has[j, d] = True
-        copy(a.V[j, d], v)
+        copy_array(a.V[j, d], v)
     else:
         row = a.V[j, d]
         for k in range(len(v)):
@@ -99,11 +99,11 @@ def ses_digest(a: Any, schedule: Any, i: int, j: int, m: int, slot: int) -> Any:
     total = np.uint64(0)
     for k in range(schedule.processes):
         if a.tm[slot, k]:
-            total += fold(0, k, a.tm[slot, k])
+            total += hash_triple(0, k, a.tm[slot, k])
     for d in range(schedule.processes):
         for k in range(schedule.processes):
             if a.hasM[slot, d] and a.VM[slot, d, k]:
-                total += fold(1 + d, k, a.VM[slot, d, k])
+                total += hash_triple(1 + d, k, a.VM[slot, d, k])
     return total
 
 

@@ -12,37 +12,47 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...errors import ModelError
-from .kernel_counters import prs, rst
-from .kernel_entries import jang, ks
-from .kernel_gk import gk
-from .kernel_sa import sa
-from .kernel_vectors import ses
-from .loop import DONE, PARTS_OF_SIZE, ROOM, SIGNALS, SLOTS, UNDELIVERED, Out, Queues, run
+from .kernel_counters import init_prs, init_rst
+from .kernel_entries import init_jang, init_ks
+from .kernel_gk import init_gk
+from .kernel_sa import init_sa
+from .kernel_vectors import init_ses
+from .loop import (
+    DONE,
+    OUT_OF_SLOTS,
+    SIZE_COMPONENTS,
+    STATE_OVERFLOW,
+    TOO_MANY_SIGNALS,
+    UNDELIVERED,
+    Queues,
+    RunOutput,
+    run_event_loop,
+)
 from .outcome import Outcome
-from .truth import truth_of
+from .truth import init_ground_truth
 from .workload import Schedule
 
 
 @dataclass(frozen=True)
-class Kernel:
+class CompiledAlgorithm:
     """A compiled algorithm. `init_state(schedule, slots, **parameters)` allocates its state. `needs_capacity`: it takes
     the argument `room`, the capacity for list entries or signals. `sends_signals`: it sends control messages.
     `readings`: the ids for which it implements every reading; for the other ids it implements only the default."""
 
     state: Callable[..., Any]
-    room: bool = False
-    signals: bool = False
+    needs_capacity: bool = False
+    sends_signals: bool = False
     readings: tuple[str, ...] = ()
 
 
-KERNELS: dict[str, Kernel] = {
-    "rst": Kernel(rst),
-    "prs": Kernel(prs, readings=("PRS-2", "PRS-3", "PRS-4")),
-    "jang": Kernel(jang, room=True),
-    "ks": Kernel(ks, room=True),
-    "ses": Kernel(ses),
-    "sa": Kernel(sa, room=True, signals=True),
-    "gk": Kernel(gk),
+KERNELS: dict[str, CompiledAlgorithm] = {
+    "rst": CompiledAlgorithm(init_rst),
+    "prs": CompiledAlgorithm(init_prs, readings=("PRS-2", "PRS-3", "PRS-4")),
+    "jang": CompiledAlgorithm(init_jang, needs_capacity=True),
+    "ks": CompiledAlgorithm(init_ks, needs_capacity=True),
+    "ses": CompiledAlgorithm(init_ses),
+    "sa": CompiledAlgorithm(init_sa, needs_capacity=True, sends_signals=True),
+    "gk": CompiledAlgorithm(init_gk),
 }
 
 
@@ -62,31 +72,37 @@ def simulate(
     each ascending index of `schedule.events` in `pauses`, `on_pause` gets that index and the algorithm's state. An
     algorithm that sends signals cannot pause.
     """
-    kernel = KERNELS[name]
+    algorithm = KERNELS[name]
     slots = min(len(schedule.sent), most_in_transit(schedule) * 5 // 4 + 64)
-    room, signals = 8 * schedule.processes + 64, schedule.processes * len(schedule.sent) if kernel.signals else 0
+    capacity, signals = (
+        8 * schedule.processes + 64,
+        schedule.processes * len(schedule.sent) if algorithm.sends_signals else 0,
+    )
     begun = time.process_time()
     while True:
-        extra = {"room": room} if kernel.room else {}
-        state = kernel.state(schedule, slots, **extra, **parameters)
-        out, queues = _out(schedule, signals, detailed), _queues(schedule, slots, signals)
-        arguments = (state, schedule, truth_of(truth, schedule, slots), out, queues)
+        extra = {"room": capacity} if algorithm.needs_capacity else {}
+        state = algorithm.state(schedule, slots, **extra, **parameters)
+        out, queues = _allocate_output(schedule, signals, detailed), _allocate_queues(schedule, slots, signals)
+        arguments = (state, schedule, init_ground_truth(truth, schedule, slots), out, queues)
         before = time.process_time()
-        run.prepare(arguments)  # compiles, if need be
+        run_event_loop.prepare(arguments)  # compiles, if need be
         begun += time.process_time() - before
         for start, stop in pairwise([0, *pauses, len(schedule.events)]):
-            code = run(state, schedule._replace(events=schedule.events[start:stop]), *arguments[2:])
+            code = run_event_loop(state, schedule._replace(events=schedule.events[start:stop]), *arguments[2:])
             if code != UNDELIVERED:
                 break
             before = time.process_time()
             on_pause(stop, state)
             begun += time.process_time() - before
         if code == DONE:
-            return _outcome(schedule, out, time.process_time() - begun)
+            return _build_outcome(schedule, out, time.process_time() - begun)
         if code == UNDELIVERED:
             raise ModelError(f"{name}: a message was never delivered in a simulation")
-        slots = min(2 * slots, len(schedule.sent)) if code == SLOTS else slots
-        room, signals = (2 * room if code == ROOM else room), (2 * signals if code == SIGNALS else signals)
+        slots = min(2 * slots, len(schedule.sent)) if code == OUT_OF_SLOTS else slots
+        capacity, signals = (
+            (2 * capacity if code == STATE_OVERFLOW else capacity),
+            (2 * signals if code == TOO_MANY_SIGNALS else signals),
+        )
 
 
 def most_in_transit(schedule: Schedule) -> int:
@@ -96,10 +112,10 @@ def most_in_transit(schedule: Schedule) -> int:
     return int((np.arange(1, len(schedule.sent) + 1) - gone).max(initial=0))
 
 
-def _out(schedule: Schedule, signals: int, detailed: bool) -> Out:
+def _allocate_output(schedule: Schedule, signals: int, detailed: bool) -> RunOutput:
     copies = len(schedule.dest)
     some = copies if detailed else 0
-    return Out(
+    return RunOutput(
         np.full(copies, -1.0),
         np.zeros(copies, np.bool_),
         np.full(copies, -1.0),
@@ -107,7 +123,7 @@ def _out(schedule: Schedule, signals: int, detailed: bool) -> Out:
         np.zeros(copies, np.int32),
         np.zeros(some, np.uint64),
         np.zeros(some, np.int64),
-        np.zeros(PARTS_OF_SIZE, np.int64),
+        np.zeros(SIZE_COMPONENTS, np.int64),
         np.zeros((signals, 2), np.int32),
         np.zeros((signals, 2), np.float64),
         np.zeros((signals, 2), np.int64),
@@ -115,7 +131,7 @@ def _out(schedule: Schedule, signals: int, detailed: bool) -> Out:
     )
 
 
-def _queues(schedule: Schedule, slots: int, signals: int) -> Queues:
+def _allocate_queues(schedule: Schedule, slots: int, signals: int) -> Queues:
     n, copies = schedule.processes, len(schedule.dest)
     return Queues(
         np.full(len(schedule.sent), -1, np.int32),
@@ -133,7 +149,7 @@ def _queues(schedule: Schedule, slots: int, signals: int) -> Queues:
     )
 
 
-def _outcome(schedule: Schedule, out: Out, seconds: float) -> Outcome:
+def _build_outcome(schedule: Schedule, out: RunOutput, seconds: float) -> Outcome:
     sent: NDArray[np.float64] = out.signal_times[: out.signals[0]]
     return Outcome(
         delivered=out.delivered,

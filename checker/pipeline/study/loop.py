@@ -12,8 +12,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...engine.compiled import inlined, kernel
-from .compiled import part
-from .drawing import drawn_delay
+from .compiled import kernel_helper
+from .drawing import draw_extra_delay
 from .kernel_parts import (
     ANY,
     READY,
@@ -28,20 +28,20 @@ from .kernel_parts import (
     signal_receive,
     signal_size,
 )
-from .truth import is_free, note_delivery, note_send
+from .truth import is_deliverable, track_delivery, track_send
 
 STALE = -2
 """The blocker of a buffered packet whose delivery condition must be tested again."""
 
-DONE, UNDELIVERED, SLOTS, ROOM, SIGNALS = range(5)
+DONE, UNDELIVERED, OUT_OF_SLOTS, STATE_OVERFLOW, TOO_MANY_SIGNALS = range(5)
 """The exit codes of a run: all copies delivered; one never delivered; or an overflow of the message slots, of the
 algorithm's own arrays, or of the signal arrays."""
 
-PARTS_OF_SIZE = 4
+SIZE_COMPONENTS = 4
 """The number of sums over measured copies: non-empty entries, their ids, delivery constraints, distinct senders."""
 
 
-class Out(NamedTuple):
+class RunOutput(NamedTuple):
     """The arrays that a run fills; see `outcome.Outcome`. Per copy: delivered (time, -1: never), buffered, free_since
     (when its wait became false, -1: never), units, bytes, and optionally digest and order. parts: sums over measured
     copies. Per signal: ends (sender, to), times (sent, received), sizes (units, bytes). signals[0]: their number."""
@@ -81,7 +81,7 @@ class Queues(NamedTuple):
 
 
 @kernel
-def run(a: Any, schedule: Any, truth: Any, out: Any, q: Any) -> int:
+def run_event_loop(a: Any, schedule: Any, truth: Any, out: Any, q: Any) -> int:
     """Run the schedule until every copy is delivered or none can be; return an exit code (see `DONE`)."""
     copies = len(schedule.dest)
     at, events = 0, schedule.events
@@ -91,25 +91,25 @@ def run(a: Any, schedule: Any, truth: Any, out: Any, q: Any) -> int:
             now = schedule.sent[events[at]] if events[at] >= 0 else schedule.arrived[~events[at]]
         if q.size[1] > 0 and q.heap_time[0] < now:
             now = q.heap_time[0]
-            what = copies + popped(q)
+            packet = copies + heap_pop(q)
         else:
-            what = ~events[at]
+            packet = ~events[at]
             at += 1
-        if what < 0:
+        if packet < 0:
             if q.size[0] == 0:
-                return SLOTS
-            begin(a, schedule, truth, out, q, now, ~what)
+                return OUT_OF_SLOTS
+            handle_send(a, schedule, truth, out, q, now, ~packet)
         else:
-            arrive(a, schedule, truth, out, q, now, what)
+            handle_arrival(a, schedule, truth, out, q, now, packet)
         if failed(a):
-            return ROOM
+            return STATE_OVERFLOW
         if q.size[2] > 0:
-            return SIGNALS
+            return TOO_MANY_SIGNALS
     return DONE if q.size[3] == copies else UNDELIVERED
 
 
 @inlined
-def begin(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, m: int) -> None:
+def handle_send(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, m: int) -> None:
     """Allocate a slot for message m, and let the algorithm send it."""
     i = schedule.sender[m]
     q.size[0] -= 1
@@ -117,17 +117,17 @@ def begin(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, m: in
     q.slot_of[m] = slot
     q.left[slot] = schedule.first[m + 1] - schedule.first[m]
     if truth.kind > 0:
-        note_send(truth, schedule, i, m, slot)
+        track_send(truth, schedule, i, m, slot)
     send(a, schedule, out, i, m, slot)
     if len(out.digest) > 0:
         for c in range(schedule.first[m], schedule.first[m + 1]):
             out.digest[c] = digest(a, schedule, i, schedule.dest[c], m, slot)
     if emitted(a) > 0:
-        transmit(a, schedule, out, q, now, i)
+        transmit_signals(a, schedule, out, q, now, i)
 
 
-@part
-def transmit(a: Any, schedule: Any, out: Any, q: Any, now: float, i: int) -> None:
+@kernel_helper
+def transmit_signals(a: Any, schedule: Any, out: Any, q: Any, now: float, i: int) -> None:
     """Put the signals that the last step of process i emitted into the network."""
     for e in range(emitted(a)):
         to, slot = emission(a, e)
@@ -137,7 +137,7 @@ def transmit(a: Any, schedule: Any, out: Any, q: Any, now: float, i: int) -> Non
             return
         out.signals[0] += 1
         channel = i * schedule.processes + to
-        delay = drawn_delay(schedule.seed, channel, q.on_channel[channel], schedule.shape, schedule.mean)
+        delay = draw_extra_delay(schedule.seed, channel, q.on_channel[channel], schedule.shape, schedule.mean)
         q.on_channel[channel] += 1
         q.signal_slot[g] = slot
         out.signal_ends[g, 0] = i
@@ -147,109 +147,109 @@ def transmit(a: Any, schedule: Any, out: Any, q: Any, now: float, i: int) -> Non
         units, size = signal_size(a, slot)
         out.signal_sizes[g, 0] = units
         out.signal_sizes[g, 1] = size
-        pushed(q, now + delay, g)
+        heap_push(q, now + delay, g)
 
 
-@part
-def pushed(q: Any, time: float, what: int) -> None:
+@kernel_helper
+def heap_push(q: Any, time: float, signal: int) -> None:
     """Add a signal to the heap, keyed by its arrival time."""
     at = q.size[1]
     q.size[1] += 1
     while at > 0:
-        above = (at - 1) // 2
-        if q.heap_time[above] <= time:
+        parent = (at - 1) // 2
+        if q.heap_time[parent] <= time:
             break
-        q.heap_time[at] = q.heap_time[above]
-        q.heap_what[at] = q.heap_what[above]
-        at = above
+        q.heap_time[at] = q.heap_time[parent]
+        q.heap_what[at] = q.heap_what[parent]
+        at = parent
     q.heap_time[at] = time
-    q.heap_what[at] = what
+    q.heap_what[at] = signal
 
 
-@part
-def popped(q: Any) -> int:
+@kernel_helper
+def heap_pop(q: Any) -> int:
     """Remove the earliest signal from the heap and return it."""
     first = q.heap_what[0]
     q.size[1] -= 1
     last = q.size[1]
-    time, what = q.heap_time[last], q.heap_what[last]
+    time, signal = q.heap_time[last], q.heap_what[last]
     at = 0
     while True:
-        below = 2 * at + 1
-        if below >= last:
+        child = 2 * at + 1
+        if child >= last:
             break
-        if below + 1 < last and q.heap_time[below + 1] < q.heap_time[below]:
-            below += 1
-        if time <= q.heap_time[below]:
+        if child + 1 < last and q.heap_time[child + 1] < q.heap_time[child]:
+            child += 1
+        if time <= q.heap_time[child]:
             break
-        q.heap_time[at] = q.heap_time[below]
-        q.heap_what[at] = q.heap_what[below]
-        at = below
+        q.heap_time[at] = q.heap_time[child]
+        q.heap_what[at] = q.heap_what[child]
+        at = child
     q.heap_time[at] = time
-    q.heap_what[at] = what
+    q.heap_what[at] = signal
     return first
 
 
 @inlined
-def tested(a: Any, schedule: Any, q: Any, j: int, what: int) -> int:
+def find_packet_blocker(a: Any, schedule: Any, q: Any, j: int, packet: int) -> int:
     """Return the sender that blocks a packet at j (or ANY), or READY if j can accept it."""
     copies = len(schedule.dest)
-    if what >= copies:
-        return signal_blocker(a, j, q.signal_slot[what - copies])
-    m = schedule.message[what]
+    if packet >= copies:
+        return signal_blocker(a, j, q.signal_slot[packet - copies])
+    m = schedule.message[packet]
     return blocker(a, schedule, j, schedule.sender[m], m, q.slot_of[m])
 
 
 @inlined
-def arrive(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, what: int) -> None:
+def handle_arrival(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, packet: int) -> None:
     """Accept an arriving packet together with those that waited for it, or else buffer it."""
     copies = len(schedule.dest)
-    j = schedule.dest[what] if what < copies else out.signal_ends[what - copies, 1]
-    by = tested(a, schedule, q, j, what)
-    if by == READY:
-        take(a, schedule, truth, out, q, now, j, what)
+    j = schedule.dest[packet] if packet < copies else out.signal_ends[packet - copies, 1]
+    blocked_by = find_packet_blocker(a, schedule, q, j, packet)
+    if blocked_by == READY:
+        accept_packet(a, schedule, truth, out, q, now, j, packet)
         if q.head[j] >= 0:
-            look_again(a, schedule, truth, out, q, now, j)
+            drain_buffer(a, schedule, truth, out, q, now, j)
         return
-    q.blocked[what] = by
-    q.after[what] = -1
+    q.blocked[packet] = blocked_by
+    q.after[packet] = -1
     if q.head[j] < 0:
-        q.head[j] = what
+        q.head[j] = packet
     else:
-        q.after[q.tail[j]] = what
-    q.tail[j] = what
-    if what < copies:
-        out.buffered[what] = True
-        m = schedule.message[what]
-        if truth.kind > 0 and is_free(truth, schedule, out.delivered, j, m, q.slot_of[m]):
-            out.free_since[what] = now
+        q.after[q.tail[j]] = packet
+    q.tail[j] = packet
+    if packet < copies:
+        out.buffered[packet] = True
+        m = schedule.message[packet]
+        if truth.kind > 0 and is_deliverable(truth, schedule, out.delivered, j, m, q.slot_of[m]):
+            out.free_since[packet] = now
 
 
 @inlined
-def take(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int, what: int) -> None:
+def accept_packet(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int, packet: int) -> None:
     """Deliver a copy or receive a signal at j, and mark the packets that waited for its sender as `STALE`."""
     copies = len(schedule.dest)
-    if what < copies:
-        m = schedule.message[what]
+    if packet < copies:
+        m = schedule.message[packet]
         i, slot = schedule.sender[m], q.slot_of[m]
         deliver(a, schedule, j, i, m, slot)
-        out.delivered[what] = now
+        out.delivered[packet] = now
         if len(out.order) > 0:
-            out.order[q.size[3]] = what
+            out.order[q.size[3]] = packet
         if truth.kind > 0:
-            note_delivery(truth, schedule, j, i, m, slot)
+            track_delivery(truth, schedule, j, i, m, slot)
         q.size[3] += 1
         q.left[slot] -= 1
         if q.left[slot] == 0:
             q.free[q.size[0]] = slot
             q.size[0] += 1
     else:
-        g = what - copies
+        g = packet - copies
         i = out.signal_ends[g, 0]
         signal_receive(a, j, i, q.signal_slot[g])
         out.signal_times[g, 1] = now
     if emitted(a) > 0:
-        transmit(a, schedule, out, q, now, j)
+        transmit_signals(a, schedule, out, q, now, j)
     waiting = q.head[j]
     while waiting >= 0:
         if q.blocked[waiting] == i or q.blocked[waiting] == ANY:
@@ -257,31 +257,31 @@ def take(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int
         waiting = q.after[waiting]
 
 
-@part
-def look_again(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int) -> None:
+@kernel_helper
+def drain_buffer(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int) -> None:
     """Accept every unblocked packet at j, oldest first, and record which waits have become false (needless)."""
     copies = len(schedule.dest)
     before, waiting = -1, q.head[j]
     while waiting >= 0:
         following = q.after[waiting]
         if q.blocked[waiting] == STALE:
-            by = tested(a, schedule, q, j, waiting)
-            if by == READY:
+            blocked_by = find_packet_blocker(a, schedule, q, j, waiting)
+            if blocked_by == READY:
                 if before < 0:
                     q.head[j] = following
                 else:
                     q.after[before] = following
                 if following < 0:
                     q.tail[j] = before
-                take(a, schedule, truth, out, q, now, j, waiting)
+                accept_packet(a, schedule, truth, out, q, now, j, waiting)
                 before, waiting = -1, q.head[j]
                 continue
-            q.blocked[waiting] = by
+            q.blocked[waiting] = blocked_by
         before, waiting = waiting, following
     waiting = q.head[j]
     while truth.kind > 0 and waiting >= 0:
         if waiting < copies and out.free_since[waiting] < 0:
             m = schedule.message[waiting]
-            if is_free(truth, schedule, out.delivered, j, m, q.slot_of[m]):
+            if is_deliverable(truth, schedule, out.delivered, j, m, q.slot_of[m]):
                 out.free_since[waiting] = now
         waiting = q.after[waiting]

@@ -16,13 +16,24 @@ from .workload import Schedule
 COUNTS = ("causal_order_violations", "duplicates", "never_delivered")
 """The fields of `simulation.Violations`; a kernel does not count them."""
 
-PER_SEND = ("copies_per_send", "bytes_per_send", "signals_per_send", "signal_units_per_send", "signal_bytes_per_send")
+PER_SEND_METRICS = (
+    "copies_per_send",
+    "bytes_per_send",
+    "signals_per_send",
+    "signal_units_per_send",
+    "signal_bytes_per_send",
+)
 """Metrics over the sends in the time window in which every process is measured."""
 
-FALSE_WAITS = ("falsely_buffered", "false_wait")
+FALSE_WAIT_METRICS = ("falsely_buffered", "false_wait")
 """Metrics that need a ground-truth order to decide which waits are false."""
 
-PARTS = {"filled": ("ks", "jang"), "ids": ("ks", "jang"), "constraints": ("jang",), "senders": ("ks", "jang")}
+COMPONENT_METRICS = {
+    "filled": ("ks", "jang"),
+    "ids": ("ks", "jang"),
+    "constraints": ("jang",),
+    "senders": ("ks", "jang"),
+}
 """The metrics on components of the control information, and the kernels that count each."""
 
 
@@ -48,39 +59,39 @@ class Outcome:
     seconds: float
 
 
-def measured_only(row: dict[str, Any], algorithm: str | None, truth: str) -> dict[str, Any]:
+def null_unmeasured(row: dict[str, Any], algorithm: str | None, truth: str) -> dict[str, Any]:
     """Return the row of a run with None for each metric that the run did not measure.
 
     `algorithm` is the simulated algorithm (None: unknown). `truth` is the order that decided which waits were false.
     """
-    missing = [name for name, counting in PARTS.items() if algorithm not in (None, *counting)]
-    missing += PER_SEND if not row["sends"] else ()
-    missing += FALSE_WAITS if truth == "none" else ()
+    missing = [name for name, counting in COMPONENT_METRICS.items() if algorithm not in (None, *counting)]
+    missing += PER_SEND_METRICS if not row["sends"] else ()
+    missing += FALSE_WAIT_METRICS if truth == "none" else ()
     missing += [name for size in ("units", "bytes") if row[size] is not None and row[size] < 0
                 for name in (size, f"{size}_most")]  # fmt: skip
     missing += ["bytes_per_send"] if row["bytes"] is None or row["bytes"] < 0 else []
     return row | {name: None for name in missing if name in row}
 
 
-def figures(
+def compute_run_metrics(
     schedule: Schedule, outcome: Outcome, truth: str = "causal", algorithm: str | None = None
 ) -> dict[str, Any]:
     """Return the metrics of one run by name. `tables.COLUMNS` describes each.
 
     For `truth` and `algorithm`, see `null_unmeasured`.
     """
-    chosen = schedule.measured
-    count = int(chosen.sum())
+    is_measured = schedule.measured
+    count = int(is_measured.sum())
     start, stop = schedule.window
     sends = (schedule.sent >= start) & (schedule.sent <= stop)
     in_window = int(sends.sum())
     of_sends = sends[schedule.message]
-    wait = (outcome.delivered - schedule.arrived)[chosen & (outcome.delivered >= 0)]
-    units, size = (sizes[chosen & (sizes >= 0)] for sizes in (outcome.units, outcome.bytes))
-    late = outcome.free_since[chosen] >= 0
-    false = np.where(late, outcome.delivered[chosen] - outcome.free_since[chosen], 0.0)
-    came = outcome.delivered[chosen] >= 0
-    late &= (false > 0) | ~came
+    wait = (outcome.delivered - schedule.arrived)[is_measured & (outcome.delivered >= 0)]
+    units, size = (sizes[is_measured & (sizes >= 0)] for sizes in (outcome.units, outcome.bytes))
+    late = outcome.free_since[is_measured] >= 0
+    false_wait = np.where(late, outcome.delivered[is_measured] - outcome.free_since[is_measured], 0.0)
+    is_delivered = outcome.delivered[is_measured] >= 0
+    late &= (false_wait > 0) | ~is_delivered
     extra = (outcome.signal_times[:, 0] >= start) & (outcome.signal_times[:, 0] <= stop)
     filled, ids, constraints, senders = (float(x) / count for x in outcome.parts)
     per = max(1, in_window)
@@ -98,17 +109,17 @@ def figures(
         "ids": ids,
         "constraints": constraints,
         "senders": senders,
-        "buffered": float(outcome.buffered[chosen].mean()),
+        "buffered": float(outcome.buffered[is_measured].mean()),
         "wait": float(wait.mean()) if len(wait) else None,
         "wait_most": float(wait.max()) if len(wait) else None,
         "falsely_buffered": float(late.mean()),
-        "false_wait": float(false[came].mean()) if len(wait) else None,
+        "false_wait": float(false_wait[is_delivered].mean()) if len(wait) else None,
         "signals_per_send": float(extra.sum()) / per,
         "signal_units_per_send": _per_send(outcome.signal_sizes[extra, 0], per),
         "signal_bytes_per_send": _per_send(outcome.signal_sizes[extra, 1], per),
         "kernel_seconds": outcome.seconds,
     }
-    return measured_only(found, algorithm, truth)
+    return null_unmeasured(found, algorithm, truth)
 
 
 def _per_send(sizes: NDArray[np.int64], sends: int) -> float | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from .workload import Schedule
 
 
-class Pasts:
+class PastTracker:
     """Tracks the messages that precede each event, to check waits and deliveries. Sets are integers, bit m for message
     m.
 
@@ -18,7 +18,7 @@ class Pasts:
         self.before: dict[int, int] = {}
         self.outstanding = [0] * schedule.processes
 
-    def sent(self, p: int, m: int) -> None:
+    def record_send(self, p: int, m: int) -> None:
         """Record that process p sends message m."""
         if self.truth != "none":
             self.before[m] = self.known[p - 1] if self.truth == "causal" or self.schedule.dependent[m] else 0
@@ -26,13 +26,13 @@ class Pasts:
             for d in self.schedule.dest[self.schedule.first[m] : self.schedule.first[m + 1]]:
                 self.outstanding[d] |= 1 << m
 
-    def delivered(self, p: int, c: int) -> None:
+    def record_delivery(self, p: int, c: int) -> None:
         """Record that process p delivers copy c."""
         if self.truth != "none":
             m = int(self.schedule.message[c])
             self.outstanding[p - 1] &= ~(1 << m)
             self.known[p - 1] = self.before[m] | 1 << m | (self.known[p - 1] if self.truth == "causal" else 0)
 
-    def free(self, p: int, m: int) -> bool:
+    def is_deliverable(self, p: int, m: int) -> bool:
         """Return whether p has delivered every message to it that must precede m."""
         return not self.before[m] & self.outstanding[p - 1]

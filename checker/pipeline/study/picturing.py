@@ -13,9 +13,9 @@ from textwrap import wrap
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...errors import EnvironmentProblem
-from ...files import spreadsheet_text
-from ..places import Place, whole_file, write_text
-from .statistics import Estimate, Rows
+from ...files import escape_csv_formula
+from ..places import StoragePath, atomic_write, write_text
+from .statistics import Estimate, ResultRows
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
 COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#000000", "#999999")
 MARKERS = ("o", "s", "^", "D", "v", "P", "X", "*")
 DASHES = ("-", "--", "-.", ":", (0, (5, 1)), (0, (1, 1)), (0, (3, 1, 1, 1)), "-")
-WIDTH, HEIGHT, ROW = 6.4, 3.6, 0.19
+PANEL_WIDTH, PANEL_HEIGHT, ROW_HEIGHT = 6.4, 3.6, 0.19
 """The size of a panel without its table, and the height of a table row, in inches."""
-NAMES = 0.24
+LEGEND_WIDTH = 0.24
 """The fraction of a table's width that the line names take."""
-LETTERS = 100
+CAPTION_WIDTH = 100
 """The number of caption characters that fit under each panel."""
-SMALL = 7.5
+TABLE_FONT_SIZE = 7.5
 """The font size of the tables, in points."""
 
 
@@ -50,7 +50,7 @@ class Panel(NamedTuple):
     lines: list[Line]
 
 
-class Drawing(NamedTuple):
+class Plot(NamedTuple):
     """One plot: its file name without suffix, its panels side by side, and the group of points shown (None: all)."""
 
     name: str
@@ -58,7 +58,7 @@ class Drawing(NamedTuple):
     group: str | None = None
 
 
-def write_drawing(drawing: Drawing, rows: Rows, missing: int, out: Place) -> list[Place]:
+def write_plot(plot: Plot, rows: ResultRows, missing: int, out: StoragePath) -> list[StoragePath]:
     """Write the SVG, PNG and CSV of a plot into `out`, and return their paths. Raises EnvironmentProblem.
 
     `rows` are the finished points behind the plot, and `missing` counts the unfinished ones.
@@ -68,29 +68,29 @@ def write_drawing(drawing: Drawing, rows: Rows, missing: int, out: Place) -> lis
     mpl.use("Agg")
     from matplotlib import pyplot as plt
 
-    names = list(dict.fromkeys(line.name for panel in drawing.panels for line in panel.lines))
-    shown = max(sum(bool(line.points) for line in panel.lines) for panel in drawing.panels)
-    heights = [HEIGHT, ROW * (shown + 1)]
-    size = WIDTH * len(drawing.panels), sum(heights) + 0.9
+    names = list(dict.fromkeys(line.name for panel in plot.panels for line in panel.lines))
+    shown = max(sum(bool(line.points) for line in panel.lines) for panel in plot.panels)
+    heights = [PANEL_HEIGHT, ROW_HEIGHT * (shown + 1)]
+    size = PANEL_WIDTH * len(plot.panels), sum(heights) + 0.9
     with mpl.rc_context({"svg.hashsalt": "precede", "font.size": 10, "axes.grid": True, "grid.alpha": 0.3}):
         canvas, axes = plt.subplots(
-            2, len(drawing.panels), figsize=size, squeeze=False, layout="constrained", height_ratios=heights
+            2, len(plot.panels), figsize=size, squeeze=False, layout="constrained", height_ratios=heights
         )
-        for place, panel in enumerate(drawing.panels):
-            draw_lines(panel, names, axes[0][place])
-            draw_values(panel, names, shown, axes[1][place])
-        draw_caption(canvas, rows, missing, LETTERS * len(drawing.panels))
+        for column, panel in enumerate(plot.panels):
+            draw_lines(panel, names, axes[0][column])
+            draw_value_table(panel, names, shown, axes[1][column])
+        draw_caption(canvas, rows, missing, CAPTION_WIDTH * len(plot.panels))
         try:
             out.mkdir(parents=True, exist_ok=True)
-            paths = [out / f"{drawing.name}.{ending}" for ending in ("svg", "png", "csv")]
-            with whole_file(paths[0]) as svg, whole_file(paths[1]) as png:
+            paths = [out / f"{plot.name}.{ending}" for ending in ("svg", "png", "csv")]
+            with atomic_write(paths[0]) as svg, atomic_write(paths[1]) as png:
                 canvas.savefig(svg, format="svg", metadata={"Date": None})
                 canvas.savefig(png, format="png", dpi=120)
         except OSError as error:
             raise EnvironmentProblem(f"{out}: cannot be written: {error.strerror}") from None
         finally:
             plt.close(canvas)
-    write_text(paths[2], as_csv(drawing))
+    write_text(paths[2], format_csv(plot))
     return paths
 
 
@@ -105,7 +105,7 @@ def draw_lines(panel: Panel, names: list[str], axes: Axes) -> None:
     for line in panel.lines:
         x = [point for point, _ in line.points]
         y = [estimate.mean for _, estimate in line.points]
-        bars = [estimate.high - estimate.mean for _, estimate in line.points] if any_interval(line) else None
+        bars = [estimate.high - estimate.mean for _, estimate in line.points] if has_interval(line) else None
         if x:
             axes.errorbar(x, y, yerr=bars, markersize=5, capsize=3, linewidth=1.5, **style_of(line.name, names))
     axes.set_xticks(sorted({x for line in panel.lines for x, _ in line.points}))
@@ -115,47 +115,49 @@ def draw_lines(panel: Panel, names: list[str], axes: Axes) -> None:
     axes.set_ylim(bottom=0)
 
 
-def any_interval(line: Line) -> bool:
+def has_interval(line: Line) -> bool:
     """Return whether any point of the line is a mean over several seeds."""
     return any(estimate.seeds > 1 for _, estimate in line.points)
 
 
-def draw_values(panel: Panel, names: list[str], room: int, axes: Axes) -> None:
+def draw_value_table(panel: Panel, names: list[str], max_rows: int, axes: Axes) -> None:
     """Draw the table of values, with one row per line that starts with a sample of its style. The table has space for
     `max_rows` lines."""
     axes.set_axis_off()
     axes.set_xlim(0, 1)
     lines = [line for line in panel.lines if line.points]
     columns = sorted({x for line in lines for x, _ in line.points})
-    axes.set_ylim(room + 0.5, -0.5)
-    width = (1 - NAMES) / len(columns)
-    middle = {x: NAMES + width * (place + 0.5) for place, x in enumerate(columns)}
+    axes.set_ylim(max_rows + 0.5, -0.5)
+    width = (1 - LEGEND_WIDTH) / len(columns)
+    middle = {x: LEGEND_WIDTH + width * (position + 0.5) for position, x in enumerate(columns)}
     symbol = panel.x.rsplit(" ", 1)[-1] if len(panel.x.rsplit(" ", 1)[-1]) == 1 else ""
-    for x, place in middle.items():
-        axes.text(place, 0, f"{symbol} = {x:g}" if symbol else f"{x:g}", ha="center", va="center", fontsize=SMALL)
+    for x, position in middle.items():
+        axes.text(
+            position, 0, f"{symbol} = {x:g}" if symbol else f"{x:g}", ha="center", va="center", fontsize=TABLE_FONT_SIZE
+        )
     for row, line in enumerate(lines, 1):
         style = style_of(line.name, names)
         axes.plot([0.0, 0.025, 0.05], [row] * 3, markevery=[1], markersize=4, linewidth=1.2, **style)
-        axes.text(0.06, row, line.name, va="center", fontsize=SMALL)
+        axes.text(0.06, row, line.name, va="center", fontsize=TABLE_FONT_SIZE)
         for x, estimate in line.points:
-            axes.text(middle[x], row, value_text(estimate), ha="center", va="center", fontsize=SMALL)
+            axes.text(middle[x], row, format_estimate(estimate), ha="center", va="center", fontsize=TABLE_FONT_SIZE)
 
 
-def value_text(estimate: Estimate) -> str:
+def format_estimate(estimate: Estimate) -> str:
     """Format a mean with three digits (or all before the decimal point), and half its interval."""
     size = abs(estimate.mean)
-    return estimate.text(0 if size >= 100 else 1 if size >= 10 else 2 if size >= 1 or not size else 3)
+    return estimate.format(0 if size >= 100 else 1 if size >= 10 else 2 if size >= 1 or not size else 3)
 
 
-def draw_caption(canvas: Figure, rows: Rows, missing: int, letters: int) -> None:
+def draw_caption(canvas: Figure, rows: ResultRows, missing: int, width: int) -> None:
     """Add a caption, wrapped at `width`, on the marks, bars and workload; add a warning if points are missing."""
     if missing:
         canvas.suptitle(f"unfinished: {missing:,} of {missing + len(rows):,} points are missing", color="#B00000")
-    said = [line for text in (what_is_drawn(rows), load_of(rows)) for line in wrap(text, letters)]
-    canvas.supxlabel("\n".join(said), fontsize=8)
+    lines = [line for text in (describe_marks(rows), describe_workload(rows)) for line in wrap(text, width)]
+    canvas.supxlabel("\n".join(lines), fontsize=8)
 
 
-def what_is_drawn(rows: Rows) -> str:
+def describe_marks(rows: ResultRows) -> str:
     """Return a sentence that explains the marks and error bars."""
     seeds = len(rows.values("seed"))
     if seeds < 2:
@@ -163,32 +165,32 @@ def what_is_drawn(rows: Rows) -> str:
     return f"Marks: means of {seeds} runs (seeds). Bars and ±: their 95 % confidence intervals (Student's t)."
 
 
-def load_of(rows: Rows) -> str:
+def describe_workload(rows: ResultRows) -> str:
     """Describe the send interval, delay and run length, as far as all points share them."""
 
-    def only(column: str) -> Any:
+    def shared_value(column: str) -> Any:
         found = {row.get(column) for row in rows.rows}
         return found.pop() if len(found) == 1 else None
 
-    said = []
+    parts = []
     for name, what in (("interval", "between two sends of a process"), ("delay", "until a copy arrives")):
-        mean, shape = only(name), only(f"{name}_shape")
+        mean, shape = shared_value(name), shared_value(f"{name}_shape")
         if mean is not None and shape is not None:
-            said.append(f"{mean:g} s {what} ({shape if shape == 'constant' else f'mean, {shape}'})")
-    copies = only("measured")
+            parts.append(f"{mean:g} s {what} ({shape if shape == 'constant' else f'mean, {shape}'})")
+    copies = shared_value("measured")
     if copies is not None:
-        said.append(f"{copies:,} copies measured at every process")
-    return "; ".join(said)
+        parts.append(f"{copies:,} copies measured at every process")
+    return "; ".join(parts)
 
 
-def as_csv(drawing: Drawing) -> str:
+def format_csv(plot: Plot) -> str:
     """Return the data of a plot as CSV, with one row per point."""
     text = io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
     writer.writerow(["panel", "line", "x", "mean", "low", "high", "seeds"])
-    for panel in drawing.panels:
+    for panel in plot.panels:
         for line in panel.lines:
             for x, e in line.points:
-                figures = (f"{value:.6g}" for value in (e.mean, e.low, e.high))
-                writer.writerow([*map(spreadsheet_text, (panel.title, line.name)), f"{x:g}", *figures, e.seeds])
+                values = (f"{value:.6g}" for value in (e.mean, e.low, e.high))
+                writer.writerow([*map(escape_csv_formula, (panel.title, line.name)), f"{x:g}", *values, e.seeds])
     return text.getvalue()

@@ -12,7 +12,7 @@ from typing import Any
 from ...errors import ConfigurationError
 from .workload import Workload
 
-WEIGHTS = {"rst": 1.0, "prs": 1.5, "ses": 1.5, "gk": 3.0, "sa": 3.0, "jang": 2.0, "ks": 2.5}
+DELIVERY_COST = {"rst": 1.0, "prs": 1.5, "ses": 1.5, "gk": 3.0, "sa": 3.0, "jang": 2.0, "ks": 2.5}
 """The rough relative cost of a delivery under each algorithm, used to run expensive points first."""
 
 
@@ -37,13 +37,13 @@ class Point:
         return f"{self.algorithm}-n{self.workload.processes}-{self.workload.load}-{digest}"
 
     @property
-    def weight(self) -> float:
+    def cost(self) -> float:
         """An estimate of the relative running time."""
         load = self.workload
         copies = load.processes * (load.warmup + load.measured)
-        drawing = 3.0 if load.load == "unicast" else 1.0
+        generation = 3.0 if load.load == "unicast" else 1.0
         matrices = 3.0 if self.truth == "causal" else 1.0
-        return copies * (drawing + WEIGHTS[self.algorithm] * matrices * (load.processes / 30) ** 2)
+        return copies * (generation + DELIVERY_COST[self.algorithm] * matrices * (load.processes / 30) ** 2)
 
     def as_dict(self) -> dict[str, Any]:
         """Return the point's parameters, keyed by column name."""
@@ -58,7 +58,7 @@ class Point:
         }
 
 
-def point_of(columns: dict[str, Any]) -> Point:
+def point_from_dict(columns: dict[str, Any]) -> Point:
     """Rebuild a point from the result of `Point.as_dict`. Raises ConfigurationError if the columns are invalid."""
     own = ("study", "group", "algorithm", "truth", "thresholds", "readings")
     try:
@@ -79,17 +79,17 @@ def point_of(columns: dict[str, Any]) -> Point:
 def run_point(point: Point) -> dict[str, Any]:
     """Simulate a point and return its row: its parameters, its metrics, and the CPU seconds used."""
     from .kernels import simulate
-    from .outcome import figures
-    from .workload import draw
+    from .outcome import compute_run_metrics
+    from .workload import generate_schedule
 
     begun = time.process_time()
-    schedule = draw(point.workload)
+    schedule = generate_schedule(point.workload)
     drawn = time.process_time() - begun
     extra: dict[str, Any] = {"thresholds": point.thresholds} if point.algorithm == "sa" else {}
     if point.readings:
         extra["readings"] = point.readings
     outcome = simulate(point.algorithm, schedule, point.truth, **extra)
-    found = figures(schedule, outcome, point.truth, point.algorithm)
+    found = compute_run_metrics(schedule, outcome, point.truth, point.algorithm)
     return {"key": point.key, **point.as_dict(), **found, "drawing_seconds": drawn}
 
 

@@ -14,55 +14,55 @@ from precede.models.rst import RST
 from precede.models.sa import SA
 from precede.models.ses import SES
 
-from .drawing import fold
+from .drawing import hash_triple
 
-Fact = tuple[int, int, int]
-WORD = 2**64
+Triple = tuple[int, int, int]
+DIGEST_MODULUS = 2**64
 
 
-def digest_of(model: Model, packet: Packet, processes: int) -> int | None:
+def packet_digest(model: Model, packet: Packet, processes: int) -> int | None:
     """Hash a packet's control information exactly as the model's kernel does; None if the model has no kernel."""
-    facts = FACTS.get(type(model).__name__)
-    if facts is None or not isinstance(packet, Packet):
+    extract = TRIPLE_EXTRACTORS.get(type(model).__name__)
+    if extract is None or not isinstance(packet, Packet):
         return None
-    return sum(int(fold(*fact)) for fact in facts(packet.control, processes)) % WORD
+    return sum(int(hash_triple(*triple)) for triple in extract(packet.control, processes)) % DIGEST_MODULUS
 
 
-def _cells(matrix: Iterable[Iterable[int]], first: int = 0) -> Iterable[Fact]:
+def _matrix_triples(matrix: Iterable[Iterable[int]], first: int = 0) -> Iterable[Triple]:
     return ((first + k, d, x) for k, row in enumerate(matrix) for d, x in enumerate(row) if x)
 
 
-def _prs(CBM: Any, n: int) -> Iterable[Fact]:
+def _prs_triples(CBM: Any, n: int) -> Iterable[Triple]:
     return ((d, k - 1, y) for d, pairs in enumerate(CBM) for k, y in pairs)
 
 
-def _ses(control: Any, n: int) -> Iterable[Fact]:
+def _ses_triples(control: Any, n: int) -> Iterable[Triple]:
     yield from ((0, k, x) for k, x in enumerate(control.tm) if x)
     yield from ((d, k, x) for d, v in control.V for k, x in enumerate(v) if x)
 
 
-def _gk(control: Any, n: int) -> Iterable[Fact]:
-    yield from _cells(control.SP)
-    yield from _cells(control.SC, n)
+def _gk_triples(control: Any, n: int) -> Iterable[Triple]:
+    yield from _matrix_triples(control.SP)
+    yield from _matrix_triples(control.SC, n)
 
 
-def _entries(entries: Iterable[tuple[int, int, frozenset[int]]]) -> Iterable[Fact]:
+def _entry_triples(entries: Iterable[tuple[int, int, frozenset[int]]]) -> Iterable[Triple]:
     for k, t, D in entries:
         yield k - 1, t, 0
         yield from ((k - 1, t, d) for d in D)
 
 
-def _jang(control: Any, n: int) -> Iterable[Fact]:
-    yield from _entries(control.CI)
+def _jang_triples(control: Any, n: int) -> Iterable[Triple]:
+    yield from _entry_triples(control.CI)
     yield from ((n + k - 1, t, 0) for k, t in control.DC)
 
 
-FACTS: dict[str, Callable[[Any, int], Iterable[Fact]]] = {
-    RST.__name__: lambda ST, n: _cells(ST),
-    PRS.__name__: _prs,
-    SES.__name__: _ses,
-    SA.__name__: lambda M, n: _cells(M),
-    GK.__name__: _gk,
-    KS.__name__: lambda O_M, n: _entries((k, t, D) for (k, t), D in O_M),
-    Jang.__name__: _jang,
+TRIPLE_EXTRACTORS: dict[str, Callable[[Any, int], Iterable[Triple]]] = {
+    RST.__name__: lambda ST, n: _matrix_triples(ST),
+    PRS.__name__: _prs_triples,
+    SES.__name__: _ses_triples,
+    SA.__name__: lambda M, n: _matrix_triples(M),
+    GK.__name__: _gk_triples,
+    KS.__name__: lambda O_M, n: _entry_triples((k, t, D) for (k, t), D in O_M),
+    Jang.__name__: _jang_triples,
 }

@@ -9,12 +9,12 @@ from rich.text import Text
 
 from ...errors import HOLDS, INCOMPLETE
 from ...formats import STUDY_CLAIMS
-from ...report import aligned
-from ..places import Place
+from ...report import format_table
+from ..places import StoragePath
 from . import plots
-from .answers import answers, judged_groups
-from .claims import judged
-from .keeping import load_rows, missing_points
+from .answers import build_tables, claim_groups
+from .claims import evaluate_claims
+from .keeping import count_missing_points, load_rows
 
 
 class StudyReport:
@@ -22,19 +22,19 @@ class StudyReport:
 
     trace = None
 
-    def __init__(self, folder: Place, base_only: bool = False) -> None:
+    def __init__(self, folder: StoragePath, base_only: bool = False) -> None:
         self.folder = folder
         self.settings, self.rows, self.missing = load_rows(folder, base_only)
         self.exit_code = INCOMPLETE if self.missing else HOLDS
-        self.missing_by_group = left = missing_points(self.settings, self.rows)
+        self.missing_by_group = left = count_missing_points(self.settings, self.rows)
         study = self.settings.study
         self.claims = {
-            group: judged(rows, left.get(group, 0) + (left.get("base", 0) if study == "prs" else 0))
-            for group, rows in judged_groups(study, self.rows).items()
+            group: evaluate_claims(rows, left.get(group, 0) + (left.get("base", 0) if study == "prs" else 0))
+            for group, rows in claim_groups(study, self.rows).items()
         }
-        self.tables = answers(study, self.rows) if len(self.rows) else []
+        self.tables = build_tables(study, self.rows) if len(self.rows) else []
 
-    def draw_figures(self, variations: bool) -> Sequence[Place]:
+    def draw_figures(self, variations: bool) -> Sequence[StoragePath]:
         """Write the figures as SVG, PNG and CSV, and return the files. `variations` adds Jang's varied loads."""
         study = self.settings.study
         rows = self.rows.where(group="base") if study == "jang" and not variations else self.rows
@@ -55,14 +55,14 @@ class StudyReport:
             yield Text(f"incomplete: {self.missing} points are missing", style="bold yellow")
         for table in self.tables:
             yield f"\n{table.title}"
-            yield from aligned(table.rows, right=range(1, len(table.rows[0])))
+            yield from format_table(table.rows, right=range(1, len(table.rows[0])))
         if "base" in claims:
             yield "\nclaims, at the rates and delays of the base (delays exponential, mean 0.1 s)"
-            yield from aligned([[j.claim, j.verdict, j.figures] for j in claims["base"]])
+            yield from format_table([[j.claim, j.verdict, j.figures] for j in claims["base"]])
         if claims:
             yield f"\nclaims {'where what the paper does not say is varied' if 'base' in claims else 'by form of PRS'}"
             names = [j.claim.removeprefix("C-J-") for j in next(iter(claims.values()))]
-            yield from aligned([["", *names], *([g, *(j.verdict for j in found)] for g, found in claims.items())])
+            yield from format_table([["", *names], *([g, *(j.verdict for j in found)] for g, found in claims.items())])
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede study claims`."""

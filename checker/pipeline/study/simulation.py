@@ -18,19 +18,19 @@ import numpy as np
 
 from precede.models import Message, Model, Packet, Signal, Step
 
-from ...calls.packet_size import size_of
+from ...calls.packet_size import packet_size
 from ...errors import ModelError, UsageError
 from ...programs import Program
-from .drawing import drawn_delay
-from .loop import PARTS_OF_SIZE
+from .drawing import draw_extra_delay
+from .loop import SIZE_COMPONENTS
 from .outcome import Outcome
-from .pasts import Pasts
-from .reference import digest_of
+from .pasts import PastTracker
+from .reference import packet_digest
 from .workload import Schedule
 
-MOST_PACKETS = 200
+MAX_PACKETS_PER_COPY = 200
 """A run is cut off beyond this many packets per copy of the workload, and its undelivered copies count as lost."""
-MOST_STEPS = 1000
+MAX_CONSECUTIVE_STEPS = 1000
 """More steps than this by one process at one instant are treated as an endless loop."""
 TIMER_DELAYS = 4
 """A program's timer fires after this many mean delays, which is two round trips."""
@@ -50,7 +50,7 @@ class Violations(NamedTuple):
     never_delivered: int
 
 
-class Transit(NamedTuple):
+class InTransit(NamedTuple):
     """A packet in transit. `copy` is its index in the schedule and `number` its index among the signals; one is -1.
 
     A relayed or retransmitted message counts as a signal.
@@ -72,16 +72,16 @@ class Simulation:
         self.model, self.schedule, self.truth, self.fifo = model, schedule, truth, channel == "fifo"
         n = schedule.processes
         self.states: list[Any] = [model.start(p, n) for p in range(1, n + 1)]
-        self.waiting: list[list[Transit]] = [[] for _ in range(n)]
+        self.waiting: list[list[InTransit]] = [[] for _ in range(n)]
         self.queued: list[list[int]] = [[] for _ in range(n)]
-        self.network: list[tuple[float, int, Transit]] = []
+        self.network: list[tuple[float, int, InTransit]] = []
         self.transmitted = 0
-        self.drawn: dict[int, int] = {}
-        self.latest: dict[int, float] = {}
+        self.extra_packets: dict[int, int] = {}
+        self.last_arrival: dict[int, float] = {}
         self.copy_of: dict[tuple[int, int, int], int] = {}
         self.signals: list[tuple[int, int, int, int]] = []
         self.signal_times: list[list[float]] = []
-        self.pasts = Pasts(schedule, truth)
+        self.pasts = PastTracker(schedule, truth)
         copies = len(schedule.dest)
         self.delivered = np.full(copies, -1.0)
         self.buffered = np.zeros(copies, np.bool_)
@@ -91,28 +91,28 @@ class Simulation:
         self.order: list[int] = []
         self.under_way: set[int] = set()
         self.events = [0] * n
-        self.taken = [0] * n
+        self.internal_steps = [0] * n
         self.held: list[set[int]] = [set() for _ in range(n)]
-        self.timers: dict[int, Transit] = {}
-        self.too_early = self.duplicates = self.carrying = 0
+        self.timers: dict[int, InTransit] = {}
+        self.too_early = self.duplicates = self.packets_in_transit = 0
         self.is_cut_off = False
 
     def run(self) -> Outcome:
         """Run the whole schedule. Raises ModelError if a copy is never delivered."""
-        outcome, s = self.run_counting()[0], self.schedule
+        outcome, s = self.run_with_violations()[0], self.schedule
         if (self.delivered < 0).any():
             c = int(np.flatnonzero(self.delivered < 0)[0])
             what = f"{s.sender[s.message[c]] + 1}.{s.number[s.message[c]]} at {s.dest[c] + 1}"
             raise ModelError(f"{self.model.title}: {what} was never delivered")
         return outcome
 
-    def run_counting(self) -> tuple[Outcome, Violations]:
+    def run_with_violations(self) -> tuple[Outcome, Violations]:
         """Run the schedule and count violations. `is_cut_off` says whether `MAX_PACKETS_PER_COPY` ended it."""
         begun, s = time.process_time(), self.schedule
         sends, m = len(s.sent), 0
         for p in range(1, s.processes + 1):
             self.set_timer(0.0, p)
-        while m < sends or (self.network and (len(self.order) < len(s.dest) or self.carrying)):
+        while m < sends or (self.network and (len(self.order) < len(s.dest) or self.packets_in_transit)):
             if m < sends and (not self.network or s.sent[m] <= self.network[0][0]):
                 self.queued[s.sender[m]].append(m)
                 self.advance(float(s.sent[m]), int(s.sender[m]) + 1)
@@ -120,46 +120,46 @@ class Simulation:
             else:
                 now, _, transit = heapq.heappop(self.network)
                 self.arrive(now, transit)
-            if self.transmitted > MOST_PACKETS * (len(s.dest) + 10):
+            if self.transmitted > MAX_PACKETS_PER_COPY * (len(s.dest) + 10):
                 self.is_cut_off = True
                 break
         violations = Violations(self.too_early, self.duplicates, len(s.dest) - len(self.order))
-        return self.outcome(time.process_time() - begun), violations
+        return self.build_outcome(time.process_time() - begun), violations
 
     def set_timer(self, now: float, p: int) -> None:
         """Start or cancel the timer of a program's process p, as its last reply requests. A running timer continues."""
         if not isinstance(self.model, Program) or not self.states[p - 1].timer:
             self.timers.pop(p, None)
         elif p not in self.timers:
-            self.timers[p] = Transit(Signal(p, p, TIMER), -1, -1)
+            self.timers[p] = InTransit(Signal(p, p, TIMER), -1, -1)
             self.transmitted += 1
             heapq.heappush(self.network, (now + TIMER_DELAYS * self.schedule.mean, self.transmitted, self.timers[p]))
 
     def advance(self, now: float, p: int) -> None:
         """Take every step that process p can take now: queued sends, internal steps and buffered packets."""
-        for _ in range(MOST_STEPS):
-            if not (self.send_next(now, p) or self.internal(now, p) or self.take_waiting(now, p)):
+        for _ in range(MAX_CONSECUTIVE_STEPS):
+            if not (self.try_send(now, p) or self.try_internal_step(now, p) or self.try_buffered_packet(now, p)):
                 return
         raise ModelError(f"{self.model.title}: a process takes steps for ever at one moment")
 
-    def send_next(self, now: float, p: int) -> bool:
+    def try_send(self, now: float, p: int) -> bool:
         """Perform the first queued send of p if the model allows it; return whether it did."""
         if not self.queued[p - 1]:
             return False
         s, m = self.schedule, self.queued[p - 1][0]
         dests = frozenset(int(d) + 1 for d in s.dest[s.first[m] : s.first[m + 1]])
         message = Message(p, int(s.number[m]), dests)
-        step = self.chosen(self.model.send(self.states[p - 1], message), p, m)
+        step = self.choose_send_step(self.model.send(self.states[p - 1], message), p, m)
         if step is None:
             return False
         self.queued[p - 1].pop(0)
         for c in range(s.first[m], s.first[m + 1]):
             self.copy_of[p, message.number, int(s.dest[c]) + 1] = c
-        self.pasts.sent(p, m)
-        self.carry_out(now, p, step, m)
+        self.pasts.record_send(p, m)
+        self.apply_step(now, p, step, m)
         return True
 
-    def internal(self, now: float, p: int) -> bool:
+    def try_internal_step(self, now: float, p: int) -> bool:
         """Take an internal step of p, if any; return whether it did. Alternatives take turns, so that a token reaches
         every process. A semantic model's internal events are not part of a workload."""
         if self.model.semantic or isinstance(self.model, Program):
@@ -168,70 +168,70 @@ class Simulation:
         offered = [steps] if isinstance(steps, Step) else list(steps or ())
         if not offered:
             return False
-        self.taken[p - 1] += 1
-        self.carry_out(now, p, offered[self.taken[p - 1] % len(offered)])
+        self.internal_steps[p - 1] += 1
+        self.apply_step(now, p, offered[self.internal_steps[p - 1] % len(offered)])
         return True
 
-    def take_waiting(self, now: float, p: int) -> bool:
+    def try_buffered_packet(self, now: float, p: int) -> bool:
         """Receive the oldest buffered packet that p no longer has to hold back; return whether there was one."""
-        for place, transit in enumerate(self.waiting[p - 1]):
-            step = self.received(p, transit)
+        for index, transit in enumerate(self.waiting[p - 1]):
+            step = self.offer_packet(p, transit)
             if step is not None:
-                del self.waiting[p - 1][place]
-                self.took(now, p, transit, step)
+                del self.waiting[p - 1][index]
+                self.accept_packet(now, p, transit, step)
                 return True
         return False
 
-    def received(self, p: int, transit: Transit) -> Step | None:
+    def offer_packet(self, p: int, transit: InTransit) -> Step | None:
         """Return the step in which p accepts a packet, or None if the packet must wait."""
         packet = transit.packet
         call = self.model.receive if isinstance(packet, Packet) else self.model.signal
-        return first(call(self.states[p - 1], packet))  # type: ignore[arg-type]
+        return first_step(call(self.states[p - 1], packet))  # type: ignore[arg-type]
 
-    def took(self, now: float, p: int, transit: Transit, step: Step) -> None:
+    def accept_packet(self, now: float, p: int, transit: InTransit, step: Step) -> None:
         """Apply the step in which p accepts a packet, and record the time if it is a signal."""
         if transit.number >= 0:
             self.signal_times[transit.number][1] = now
-        self.carry_out(now, p, step)
+        self.apply_step(now, p, step)
 
-    def arrive(self, now: float, transit: Transit) -> None:
+    def arrive(self, now: float, transit: InTransit) -> None:
         """Handle the arrival of a packet or timer: the destination accepts it or buffers it."""
         p = transit.packet.to
         if isinstance(self.model, Program) and transit.packet.control is TIMER:
             if self.timers.get(p) is transit:
                 del self.timers[p]
-                self.carry_out(now, p, self.model.answers.step(self.states[p - 1], None))
+                self.apply_step(now, p, self.model.answers.step(self.states[p - 1], None))
             return
-        self.carrying -= isinstance(transit.packet, Packet)
-        step = self.received(p, transit)
+        self.packets_in_transit -= isinstance(transit.packet, Packet)
+        step = self.offer_packet(p, transit)
         if step is None:
             self.waiting[p - 1].append(transit)
         else:
-            self.took(now, p, transit, step)
+            self.accept_packet(now, p, transit, step)
             self.advance(now, p)
         if transit.copy >= 0 and self.delivered[transit.copy] < 0:
             self.buffered[transit.copy] = True
             self.held[p - 1].add(transit.copy)
-        self.note_false_waits(now, p)
+        self.record_false_waits(now, p)
 
-    def note_false_waits(self, now: float, p: int) -> None:
+    def record_false_waits(self, now: float, p: int) -> None:
         """Record the copies that still wait at p although all messages that must precede them are delivered."""
         if self.truth == "none":
             return
         for c in self.held[p - 1]:
-            if self.free_since[c] < 0 and self.pasts.free(p, int(self.schedule.message[c])):
+            if self.free_since[c] < 0 and self.pasts.is_deliverable(p, int(self.schedule.message[c])):
                 self.free_since[c] = now
 
-    def chosen(self, steps: Any, p: int, m: int) -> Step | None:
+    def choose_send_step(self, steps: Any, p: int, m: int) -> Step | None:
         """Return the first send step, or for a semantic model the one with the workload's dependence."""
         if not self.model.semantic:
-            return first(steps)
+            return first_step(steps)
         depends = len(self.schedule.dependent) > 0 and self.schedule.dependent[m]
         wanted = self.events[p - 1] if depends else 0
         found: Iterator[Step] = (step for step in steps if step.depends_on == wanted)
         return next(found)
 
-    def carry_out(self, now: float, p: int, step: Step, m: int = -1) -> None:
+    def apply_step(self, now: float, p: int, step: Step, m: int = -1) -> None:
         """Apply a step of p: set its new state, deliver its messages and transmit its packets."""
         self.states[p - 1] = step.state
         for message in step.delivered:
@@ -250,11 +250,11 @@ class Simulation:
         if self.delivered[c] >= 0:
             self.duplicates += 1
             return
-        self.too_early += self.truth != "none" and not self.pasts.free(p, int(self.schedule.message[c]))
+        self.too_early += self.truth != "none" and not self.pasts.is_deliverable(p, int(self.schedule.message[c]))
         self.delivered[c] = now
         self.held[p - 1].discard(c)
         self.order.append(c)
-        self.pasts.delivered(p, c)
+        self.pasts.record_delivery(p, c)
 
     def transmit(self, now: float, packet: Packet | Signal, m: int) -> None:
         """Put a packet into the network, and record its size."""
@@ -267,15 +267,15 @@ class Simulation:
         if c >= 0 and self.schedule.message[c] == m:
             delay = float(self.schedule.delay[c])
         else:
-            count = self.drawn.get(channel, 0)
-            self.drawn[channel] = count + 1
-            delay = drawn_delay(self.schedule.seed, channel, count, self.schedule.shape, self.schedule.mean)
-        told = (size_of(self.model, measure, packet) for measure in ("units", "bytes"))
-        sizes = [-1 if size is None else size for size in told]
-        self.carrying += isinstance(packet, Packet)
+            count = self.extra_packets.get(channel, 0)
+            self.extra_packets[channel] = count + 1
+            delay = draw_extra_delay(self.schedule.seed, channel, count, self.schedule.shape, self.schedule.mean)
+        reported = (packet_size(self.model, measure, packet) for measure in ("units", "bytes"))
+        sizes = [-1 if size is None else size for size in reported]
+        self.packets_in_transit += isinstance(packet, Packet)
         if c >= 0:
             self.units[c], self.bytes[c] = sizes
-            digest = digest_of(self.model, packet, self.schedule.processes)  # type: ignore[arg-type]
+            digest = packet_digest(self.model, packet, self.schedule.processes)  # type: ignore[arg-type]
             self.digest[c] = np.uint64(digest or 0)
         else:
             number = len(self.signals)
@@ -283,11 +283,11 @@ class Simulation:
             self.signal_times.append([now, -1.0])
         at = now + delay
         if self.fifo:
-            at = self.latest[channel] = max(at, self.latest.get(channel, 0.0))
+            at = self.last_arrival[channel] = max(at, self.last_arrival.get(channel, 0.0))
         self.transmitted += 1
-        heapq.heappush(self.network, (at, self.transmitted, Transit(packet, c, number)))
+        heapq.heappush(self.network, (at, self.transmitted, InTransit(packet, c, number)))
 
-    def outcome(self, seconds: float) -> Outcome:
+    def build_outcome(self, seconds: float) -> Outcome:
         """Return the outcome of the run. Its `parts` stay zero, because only the kernels count size components."""
         return Outcome(
             delivered=self.delivered,
@@ -297,7 +297,7 @@ class Simulation:
             bytes=self.bytes,
             digest=self.digest,
             order=np.array(self.order, np.int64),
-            parts=np.zeros(PARTS_OF_SIZE, np.int64),
+            parts=np.zeros(SIZE_COMPONENTS, np.int64),
             signals=np.array([s[:2] for s in self.signals], np.int32).reshape(-1, 2),
             signal_times=np.array(self.signal_times, np.float64).reshape(-1, 2),
             signal_sizes=np.array([s[2:] for s in self.signals], np.int64).reshape(-1, 2),
@@ -305,7 +305,7 @@ class Simulation:
         )
 
 
-def first(steps: Any) -> Step | None:
+def first_step(steps: Any) -> Step | None:
     """Return the first of the steps that a model offers, or None."""
     if steps is None or isinstance(steps, Step):
         return steps

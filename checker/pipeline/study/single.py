@@ -13,15 +13,15 @@ from precede.models import Model
 from ...errors import HOLDS, INCOMPLETE, ModelError, PrecedeError, UsageError
 from ...formats import SIMULATION
 from ...loading import LoadedModel
-from ...loading.user_code import one_line, prints_to_stderr
+from ...loading.user_code import format_exception, redirect_stdout_to_stderr
 from ...programs.model import LiveProgram, Program
-from ...report import aligned
+from ...report import format_table
 from ...result import JobResult
-from .outcome import COUNTS, figures
+from .outcome import COUNTS, compute_run_metrics
 from .purity import require_pure
-from .workload import Workload, draw
+from .workload import Workload, generate_schedule
 
-SUMMED = (*COUNTS, "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
+SUMMED_METRICS = (*COUNTS, "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
 NO_SENDS = (
     "\nNo send fell into the time in which every process is measured, so there is no figure per send: measure more "
     "copies (--measured)."
@@ -55,7 +55,7 @@ class SimulationResult(JobResult):
     def lines(self) -> Iterator[object]:
         """Yield the table of figures, and remarks about it."""
         runs, seeds = self.figures["runs"], self.seeds_with_violations
-        yield from aligned([[name, _format_figure(value)] for name, value in self.figures.items()], right=[1])
+        yield from format_table([[name, _format_figure(value)] for name, value in self.figures.items()], right=[1])
         if not self.figures["sends"]:
             yield NO_SENDS
         if seeds and self.requested_runs > 1:
@@ -82,7 +82,7 @@ def _format_figure(value: float | None) -> str:
     return "not measured" if value is None else f"{value:,}" if isinstance(value, int) else f"{value:,.6g}"
 
 
-def simulated_often(
+def simulate_seeds(
     loaded: LoadedModel, load: Workload, engine: str, runs: int, on_text: Callable[[str], None]
 ) -> tuple[dict[str, Any], list[int]]:
     """Simulate `runs` consecutive seeds from `load.seed`. Return the combined metrics and the seeds with a violation.
@@ -97,21 +97,23 @@ def simulated_often(
         try:
             for seed in range(load.seed, load.seed + runs):
                 on_text(f"run {len(rows) + 1:,} of {runs:,}")
-                rows[seed] = simulated(replace(loaded, model=live or model), replace(load, seed=seed), engine)
+                rows[seed] = simulate_once(replace(loaded, model=live or model), replace(load, seed=seed), engine)
                 if live:
-                    live.answers.forget()
+                    live.answers.clear()
         except KeyboardInterrupt:
             if not rows:
                 raise
     found: dict[str, Any] = {"runs": len(rows)}
     for name in rows[load.seed]:
         values = [row[name] for row in rows.values() if row[name] is not None]
-        combine: Callable[[list[Any]], Any] = sum if name in SUMMED else max if name.endswith("_most") else fmean
+        combine: Callable[[list[Any]], Any] = (
+            sum if name in SUMMED_METRICS else max if name.endswith("_most") else fmean
+        )
         found[name] = combine(values) if values else None
     return found, [seed for seed, row in rows.items() if any(row[name] for name in COUNTS)]
 
 
-def simulated(loaded: LoadedModel, load: Workload, engine: str) -> dict[str, Any]:
+def simulate_once(loaded: LoadedModel, load: Workload, engine: str) -> dict[str, Any]:
     """Return the metrics of one run. The model's own order (causal or semantic) decides which waits are false.
 
     Raises UsageError if the model does not support the load or lacks the requested kernel, ModelError if it fails.
@@ -124,27 +126,31 @@ def simulated(loaded: LoadedModel, load: Workload, engine: str) -> dict[str, Any
     if loaded.model.semantic and load.dependence is None:
         raise UsageError(f"{loaded.name} orders what depends on each other: give --dependence SHARE, such as 0.5")
     truth = "semantic" if loaded.model.semantic else "causal"
-    schedule = draw(load)
+    schedule = generate_schedule(load)
     if engine == "kernel":
-        outcome = _compiled(loaded, load, schedule, truth)
-        return dict.fromkeys(COUNTS) | figures(schedule, outcome, truth, loaded.name)
+        outcome = _simulate_compiled(loaded, load, schedule, truth)
+        return dict.fromkeys(COUNTS) | compute_run_metrics(schedule, outcome, truth, loaded.name)
     from .simulation import Simulation
 
     try:
-        with prints_to_stderr():
+        with redirect_stdout_to_stderr():
             simulation = Simulation(loaded.model, schedule, truth, load.channel)
-            outcome, violations = simulation.run_counting()
+            outcome, violations = simulation.run_with_violations()
     except Exception as error:
         if loaded.built_in or isinstance(error, PrecedeError | MemoryError):
             raise
-        raise ModelError(f"{loaded.name} failed with seed {load.seed}: {one_line(error)}") from error
+        raise ModelError(f"{loaded.name} failed with seed {load.seed}: {format_exception(error)}") from error
     if violations.never_delivered and type(loaded.model).joint is not Model.joint:
         raise ModelError(f"{loaded.name}: messages were never delivered, but a simulation takes no joint steps")
-    found = violations._asdict() | {"runs_cut_off": int(simulation.is_cut_off)} | figures(schedule, outcome, truth)
+    found = (
+        violations._asdict()
+        | {"runs_cut_off": int(simulation.is_cut_off)}
+        | compute_run_metrics(schedule, outcome, truth)
+    )
     return {name: value for name, value in found.items() if name not in ("filled", "ids", "constraints", "senders")}
 
 
-def _compiled(loaded: LoadedModel, load: Workload, schedule: Any, truth: str) -> Any:
+def _simulate_compiled(loaded: LoadedModel, load: Workload, schedule: Any, truth: str) -> Any:
     """Run the model's kernel. Raises UsageError unless a kernel implements the model's readings and settings."""
     from .kernels import KERNELS, simulate
 

@@ -11,11 +11,11 @@ from typing import Any, NamedTuple
 import numpy as np
 from scipy import stats
 
-LEVEL = 0.95
+CONFIDENCE_LEVEL = 0.95
 
 Row = dict[str, Any]
 
-Figure = str | Callable[[Row], float | None]
+Metric = str | Callable[[Row], float | None]
 """A column name, or a function of a row that returns None if the value was not measured."""
 
 
@@ -31,13 +31,13 @@ class Estimate(NamedTuple):
     high: float
     seeds: int
 
-    def text(self, digits: int = 2) -> str:
+    def format(self, digits: int = 2) -> str:
         """Format the mean ± half the interval, or only the mean for a single seed."""
         half = (self.high - self.low) / 2
         return f"{self.mean:,.{digits}f} ± {half:,.{digits}f}" if self.seeds > 1 else f"{self.mean:,.{digits}f}"
 
 
-def estimate(values: Iterable[float]) -> Estimate:
+def estimate_mean(values: Iterable[float]) -> Estimate:
     """Return the mean and confidence interval of one value per seed. Raises NothingMeasured if there are none."""
     x = np.array(list(values), dtype=np.float64)
     if not len(x):
@@ -45,55 +45,57 @@ def estimate(values: Iterable[float]) -> Estimate:
     mean = float(x.mean())
     if len(x) < 2:
         return Estimate(mean, mean, mean, len(x))
-    half = float(stats.t.ppf((1 + LEVEL) / 2, len(x) - 1) * x.std(ddof=1) / np.sqrt(len(x)))
+    half = float(stats.t.ppf((1 + CONFIDENCE_LEVEL) / 2, len(x) - 1) * x.std(ddof=1) / np.sqrt(len(x)))
     return Estimate(mean, mean - half, mean + half, len(x))
 
 
-class Rows:
+class ResultRows:
     """The result rows of a study, with filters by column. Metrics are taken per seed, so comparisons can be paired."""
 
     def __init__(self, rows: Sequence[Row]) -> None:
         self.rows = list(rows)
 
-    def where(self, **wanted: Any) -> Rows:
+    def where(self, **wanted: Any) -> ResultRows:
         """Return the rows whose columns have the given values."""
-        return Rows([r for r in self.rows if all(r[name] == value for name, value in wanted.items())])
+        return ResultRows([r for r in self.rows if all(r[name] == value for name, value in wanted.items())])
 
     def values(self, column: str) -> list[Any]:
         """Return the distinct values of a column, sorted."""
         return sorted({r[column] for r in self.rows})
 
-    def by_seed(self, figure: Figure) -> dict[int, float]:
+    def by_seed(self, metric: Metric) -> dict[int, float]:
         """Return the value of `metric` for each seed that measured it."""
-        found = {r["seed"]: r[figure] if isinstance(figure, str) else figure(r) for r in self.rows}
+        found = {r["seed"]: r[metric] if isinstance(metric, str) else metric(r) for r in self.rows}
         return {seed: float(value) for seed, value in found.items() if value is not None}
 
-    def mean(self, figure: Figure) -> Estimate:
+    def mean(self, metric: Metric) -> Estimate:
         """Estimate the mean of `metric` over the seeds. Raises NothingMeasured."""
-        found = self.by_seed(figure)
+        found = self.by_seed(metric)
         if self.rows and not found:
             raise NothingMeasured("nothing was measured: no run has this figure at this --scale")
-        return estimate(found.values())
+        return estimate_mean(found.values())
 
     def __len__(self) -> int:
         return len(self.rows)
 
 
-def paired(one: Rows, other: Rows, figure: str, how: Callable[[float, float], float | None]) -> Estimate:
+def estimate_paired(
+    one: ResultRows, other: ResultRows, metric: str, combine: Callable[[float, float], float | None]
+) -> Estimate:
     """Estimate the mean of `combine` over the two values of `metric` at each common seed. Raises NothingMeasured."""
-    left, right = one.by_seed(figure), other.by_seed(figure)
-    found = (how(left[seed], right[seed]) for seed in sorted(left.keys() & right.keys()))
-    return estimate(value for value in found if value is not None)
+    left, right = one.by_seed(metric), other.by_seed(metric)
+    found = (combine(left[seed], right[seed]) for seed in sorted(left.keys() & right.keys()))
+    return estimate_mean(value for value in found if value is not None)
 
 
-def exponent(sizes: Sequence[int], means: Sequence[float]) -> float:
+def fit_exponent(sizes: Sequence[int], means: Sequence[float]) -> float:
     """Fit a * n^b by least squares on the logarithms and return b; NaN if there are fewer than two sizes."""
     if len(set(sizes)) < 2:
         return float("nan")
     return float(np.polyfit(np.log(sizes), np.log(means), 1)[0])
 
 
-def crossing(sizes: Sequence[int], ratios: Sequence[float]) -> float | None:
+def find_crossing(sizes: Sequence[int], ratios: Sequence[float]) -> float | None:
     """Return the size at which the ratio first rises through 1, by linear interpolation; None if it never does."""
     for (n, r), (m, s) in zip(zip(sizes, ratios, strict=True), zip(sizes[1:], ratios[1:], strict=True), strict=False):
         if r < 1 <= s:

@@ -14,8 +14,8 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from ...errors import EnvironmentProblem
-from ..places import Place, write_table
-from .outcome import measured_only
+from ..places import StoragePath, write_table
+from .outcome import null_unmeasured
 
 COLUMNS: dict[str, tuple[pa.DataType, str]] = {
     "key": (pa.string(), "identifies the point; the name of its file"),
@@ -71,37 +71,37 @@ COLUMNS: dict[str, tuple[pa.DataType, str]] = {
 RESULTS = pa.schema([pa.field(name, kind, metadata={"comment": text}) for name, (kind, text) in COLUMNS.items()])
 
 
-def folder(out: Place) -> Place:
+def points_folder(out: StoragePath) -> StoragePath:
     """Return the folder that holds the finished points of a study."""
     return out / "points"
 
 
-def write_point(out: Place, row: dict[str, Any]) -> None:
+def write_point(out: StoragePath, row: dict[str, Any]) -> None:
     """Save the row of a finished point atomically. Raises EnvironmentProblem."""
     table = pa.Table.from_pylist([row], schema=RESULTS)
-    target = folder(out) / f"{row['key']}.parquet"
+    target = points_folder(out) / f"{row['key']}.parquet"
     try:
         write_table(table, target)
     except OSError as error:
         raise EnvironmentProblem(f"{target}: cannot be written: {error.strerror}") from None
 
 
-def finished(out: Place) -> set[str]:
+def finished_keys(out: StoragePath) -> set[str]:
     """Return the keys of the finished points."""
-    return {path.stem for path in folder(out).glob("[!.]*.parquet")}
+    return {path.stem for path in points_folder(out).glob("[!.]*.parquet")}
 
 
-def read_points(out: Place, keys: Iterable[str]) -> list[dict[str, Any]]:
+def read_points(out: StoragePath, keys: Iterable[str]) -> list[dict[str, Any]]:
     """Return the rows of the finished points among `keys`. Raises EnvironmentProblem for an invalid file."""
     rows = []
     for key in keys:
-        path = folder(out) / f"{key}.parquet"
+        path = points_folder(out) / f"{key}.parquet"
         if path.exists():
-            rows.append(_row(path, key))
+            rows.append(_read_row(path, key))
     return rows
 
 
-def _row(path: Place, key: str) -> dict[str, Any]:
+def _read_row(path: StoragePath, key: str) -> dict[str, Any]:
     try:
         table = pq.read_table(path if isinstance(path, Path) else pa.BufferReader(path.reader().read()), schema=RESULTS)
         rows: list[dict[str, Any]] = table.to_pylist()
@@ -109,4 +109,4 @@ def _row(path: Place, key: str) -> dict[str, Any]:
         raise EnvironmentProblem(f"{path}: not a finished point of a study: {str(error).splitlines()[0]}") from None
     if len(rows) != 1 or rows[0]["key"] != key:
         raise EnvironmentProblem(f"{path}: not the finished point that its name says")
-    return measured_only(rows[0], rows[0]["algorithm"], rows[0]["truth"])  # older files have 0 for null
+    return null_unmeasured(rows[0], rows[0]["algorithm"], rows[0]["truth"])  # older files have 0 for null

@@ -6,10 +6,10 @@ from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 from .kernels import simulate
-from .workload import Workload, draw
+from .workload import Workload, generate_schedule
 
 
-class Measured(NamedTuple):
+class Measurement(NamedTuple):
     """One benchmark run. `seconds` is CPU time."""
 
     algorithm: str
@@ -20,23 +20,25 @@ class Measured(NamedTuple):
     deliveries_per_second: float
 
 
-def measure(names: Sequence[str], sizes: Sequence[int], deliveries: int, say: Callable[[str], None]) -> list[Measured]:
+def measure_throughput(
+    names: Sequence[str], sizes: Sequence[int], deliveries: int, on_progress: Callable[[str], None]
+) -> list[Measurement]:
     """Time one run for each algorithm, load and number of processes.
 
     An untimed first run compiles each algorithm, or loads its compiled code.
     """
     measured = []
     for name in names:
-        say(f"compiling {name}")
-        _run(name, 3, "unicast", 30)
+        on_progress(f"compiling {name}")
+        _time_run(name, 3, "unicast", 30)
         for load in ("unicast", "multicast"):
             for n in sizes:
-                say(f"{name}, {load}, n = {n}")
-                measured.append(_run(name, n, load, deliveries))
+                on_progress(f"{name}, {load}, n = {n}")
+                measured.append(_time_run(name, n, load, deliveries))
     return measured
 
 
-def table(measured: Sequence[Measured]) -> list[list[str]]:
+def table_rows(measured: Sequence[Measurement]) -> list[list[str]]:
     """Return a table of deliveries per second, with a row per algorithm and load, and a column per size."""
     sizes = list(dict.fromkeys(each.processes for each in measured))
     rows = [["algorithm", "load", *(f"n = {n}" for n in sizes)]]
@@ -46,13 +48,13 @@ def table(measured: Sequence[Measured]) -> list[list[str]]:
     return rows
 
 
-def _run(name: str, n: int, load: str, deliveries: int) -> Measured:
+def _time_run(name: str, n: int, load: str, deliveries: int) -> Measurement:
     """Time one run, in which the first third of the copies is the warm-up."""
     each = max(3, deliveries // n)
     channel, dependence = ("fifo", 0.5) if name == "gk" else ("unordered", None)
-    schedule = draw(
+    schedule = generate_schedule(
         Workload(n, load, warmup=each // 3, measured=each - each // 3, channel=channel, dependence=dependence)
     )
     extra: dict[str, Any] = {"thresholds": (n + 1,)} if name == "sa" else {}
     seconds = simulate(name, schedule, **extra).seconds
-    return Measured(name, load, n, len(schedule.dest), seconds, len(schedule.dest) / seconds)
+    return Measurement(name, load, n, len(schedule.dest), seconds, len(schedule.dest) / seconds)

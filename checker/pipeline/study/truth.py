@@ -12,14 +12,14 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from .compiled import copy, part
+from .compiled import copy_array, kernel_helper
 from .workload import Schedule
 
 NONE, CAUSAL, SEMANTIC = range(3)
-TRUTHS = {"none": NONE, "causal": CAUSAL, "semantic": SEMANTIC}
+ORDER_CODES = {"none": NONE, "causal": CAUSAL, "semantic": SEMANTIC}
 
 
-class Truth(NamedTuple):
+class GroundTruth(NamedTuple):
     """Causal order: known[p, d, k] counts sends from k to d in p's past, carried[slot] those in a message's past, and
     taken[p, k] p's deliveries from k. Semantic order: parent[m] is m's direct dependency (or -1), latest[p] the message
     of p's latest event, left[m] m's undelivered copies; settled[m]: m and its ancestors are delivered everywhere."""
@@ -34,12 +34,12 @@ class Truth(NamedTuple):
     left: NDArray[np.int64]
 
 
-def truth_of(kind: str, schedule: Schedule, slots: int) -> Truth:
+def init_ground_truth(kind: str, schedule: Schedule, slots: int) -> GroundTruth:
     """Return the initial tracker for the order `kind`: none, causal or semantic."""
     n = schedule.processes if kind == "causal" else 0
     messages = len(schedule.sent) if kind == "semantic" else 0
-    return Truth(
-        TRUTHS[kind],
+    return GroundTruth(
+        ORDER_CODES[kind],
         np.zeros((n, n, n), np.int32),
         np.zeros((slots if n else 0, n, n), np.int32),
         np.zeros((n, n), np.int32),
@@ -50,11 +50,11 @@ def truth_of(kind: str, schedule: Schedule, slots: int) -> Truth:
     )
 
 
-@part
-def note_send(t: Any, schedule: Any, i: int, m: int, slot: int) -> None:
+@kernel_helper
+def track_send(t: Any, schedule: Any, i: int, m: int, slot: int) -> None:
     """Record that process i sends message m."""
     if t.kind == CAUSAL:
-        copy(t.carried[slot], t.known[i])
+        copy_array(t.carried[slot], t.known[i])
         for c in range(schedule.first[m], schedule.first[m + 1]):
             t.known[i, schedule.dest[c], i] += 1
     elif t.kind == SEMANTIC:
@@ -63,8 +63,8 @@ def note_send(t: Any, schedule: Any, i: int, m: int, slot: int) -> None:
         t.latest[i] = m
 
 
-@part
-def note_delivery(t: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
+@kernel_helper
+def track_delivery(t: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> None:
     """Record that process j delivers message m from i."""
     if t.kind == CAUSAL:
         n = schedule.processes
@@ -80,8 +80,8 @@ def note_delivery(t: Any, schedule: Any, j: int, i: int, m: int, slot: int) -> N
         t.left[m] -= 1
 
 
-@part
-def is_free(t: Any, schedule: Any, delivered: Any, j: int, m: int, slot: int) -> bool:
+@kernel_helper
+def is_deliverable(t: Any, schedule: Any, delivered: Any, j: int, m: int, slot: int) -> bool:
     """Return whether the tracked order lets j deliver m now. Return False if no order is tracked."""
     if t.kind == CAUSAL:
         for k in range(schedule.processes):

@@ -12,8 +12,15 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...errors import ConfigurationError
-from .arranging import events, grouped, in_order, masks, places, ranks
-from .drawing import COUNTS, DELAYS, DEPENDENCES, DESTINATIONS, INTERVALS, SHAPES, many, stream
+from .arranging import (
+    apply_channel_order,
+    argsort_by_group,
+    arrival_ranks,
+    destination_masks,
+    index_within_group,
+    merge_events,
+)
+from .drawing import COUNTS, DELAYS, DEPENDENCES, DESTINATIONS, DISTRIBUTIONS, INTERVALS, draw_samples, make_stream
 
 Ints = NDArray[np.int64]
 Floats = NDArray[np.float64]
@@ -21,8 +28,8 @@ Floats = NDArray[np.float64]
 LOADS = ("unicast", "multicast", "broadcast")
 DESTINATION_COUNTS = ("uniform", "half", "binomial", "with-none")
 CHANNELS = ("unordered", "fifo")
-MOST_PROCESSES = 1000
-MOST_COPIES = 100_000_000
+MAX_PROCESSES = 1000
+MAX_COPIES = 100_000_000
 
 
 @dataclass(frozen=True)
@@ -56,18 +63,18 @@ class Workload:
             "load": LOADS,
             "destinations": DESTINATION_COUNTS,
             "channel": CHANNELS,
-            "interval_shape": tuple(SHAPES),
-            "delay_shape": tuple(SHAPES),
+            "interval_shape": tuple(DISTRIBUTIONS),
+            "delay_shape": tuple(DISTRIBUTIONS),
         }
         for name, allowed in choices.items():
             if getattr(self, name) not in allowed:
                 raise ConfigurationError(f"{name} {getattr(self, name)!r}: choose one of {', '.join(allowed)}")
-        if not 2 <= self.processes <= MOST_PROCESSES:
-            raise ConfigurationError(f"{self.processes} processes: 2 to {MOST_PROCESSES} can be simulated")
+        if not 2 <= self.processes <= MAX_PROCESSES:
+            raise ConfigurationError(f"{self.processes} processes: 2 to {MAX_PROCESSES} can be simulated")
         if self.warmup < 0 or self.measured < 1:
             raise ConfigurationError("warmup is at least 0 and measured at least 1, in copies received by each process")
-        if self.processes * (self.warmup + self.measured) > MOST_COPIES:
-            raise ConfigurationError(f"more than {MOST_COPIES:,} copies in one run do not fit into memory")
+        if self.processes * (self.warmup + self.measured) > MAX_COPIES:
+            raise ConfigurationError(f"more than {MAX_COPIES:,} copies in one run do not fit into memory")
         for name, smallest in (("interval", 1e-6), ("delay", 0.0)):
             if not smallest <= getattr(self, name) <= 1e6:
                 raise ConfigurationError(f"{name} {getattr(self, name)}: a mean of {smallest} to 1e6 seconds")
@@ -121,29 +128,29 @@ class Schedule(NamedTuple):
     processes: int
 
 
-def draw(load: Workload) -> Schedule:
+def generate_schedule(load: Workload) -> Schedule:
     """Generate a schedule in which sends continue until every process has received its warm-up and measured copies.
 
     Each process draws from its own random streams, so a shorter run is a prefix of a longer one.
     """
     copies_each = load.warmup + load.measured
-    sends = copies_each / _mean_count(load)
+    sends = copies_each / _mean_destination_count(load)
     for attempt in range(20):
         enough = int(1.05 * sends + 12 * np.sqrt(sends) + 40 + 8 * load.delay / load.interval) * 2**attempt
-        schedule = _cut(load, *_drawn(load, enough))
+        schedule = _truncate_schedule(load, *_draw_sends(load, enough))
         if schedule is not None:
             return schedule
     raise ConfigurationError("some process receives almost nothing under this load, so nothing can be measured")
 
 
-def _mean_count(load: Workload) -> float:
+def _mean_destination_count(load: Workload) -> float:
     n = load.processes
     if load.load == "unicast":
         return 1.0
     return float(n - 1) if load.load == "broadcast" else max(1.0, n / 2)
 
 
-def _drawn(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any], NDArray[np.bool_], list[Floats]]:
+def _draw_sends(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any], NDArray[np.bool_], list[Floats]]:
     """Draw the sender, time, destinations and dependence of all sends in time order, and each process's delays.
 
     The destinations are a Boolean matrix (sends, n), or a vector for unicasts.
@@ -151,17 +158,23 @@ def _drawn(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any], NDAr
     n = load.processes
     senders, times, chosen, dependent, delays = [], [], [], [], []
     for i in range(n):
-        intervals = many(stream(load.seed, i, INTERVALS), sends, load.interval_shape, load.interval)
+        intervals = draw_samples(make_stream(load.seed, i, INTERVALS), sends, load.interval_shape, load.interval)
         at = np.cumsum(intervals) - (0 if load.interval_shape != "constant" else load.interval * (n - i - 1) / n)
-        to: NDArray[Any] = _destination(load, i, sends) if load.load == "unicast" else _destinations(load, i, sends)
+        to: NDArray[Any] = (
+            _draw_unicast_destinations(load, i, sends)
+            if load.load == "unicast"
+            else _draw_destination_sets(load, i, sends)
+        )
         kept = to.any(axis=1) if to.ndim == 2 else np.ones(sends, dtype=np.bool_)
         share = -1.0 if load.dependence is None else load.dependence
-        depends = stream(load.seed, i, DEPENDENCES).random(sends) < share
+        depends = make_stream(load.seed, i, DEPENDENCES).random(sends) < share
         senders.append(np.full(int(kept.sum()), i))
         times.append(at[kept])
         chosen.append(to[kept])
         dependent.append(depends[kept])
-        delays.append(many(stream(load.seed, i, DELAYS), len(_copies(to)[1]), load.delay_shape, load.delay))
+        delays.append(
+            draw_samples(make_stream(load.seed, i, DELAYS), len(_list_copies(to)[1]), load.delay_shape, load.delay)
+        )
     time = np.concatenate(times)
     order = np.argsort(time, kind="stable")
     return (
@@ -173,13 +186,13 @@ def _drawn(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any], NDAr
     )
 
 
-def _destination(load: Workload, i: int, sends: int) -> Ints:
+def _draw_unicast_destinations(load: Workload, i: int, sends: int) -> Ints:
     """Draw the destinations of process i's unicasts, uniformly among the other processes."""
-    drawn = stream(load.seed, i, DESTINATIONS).integers(0, load.processes - 1, sends)
+    drawn = make_stream(load.seed, i, DESTINATIONS).integers(0, load.processes - 1, sends)
     return drawn + (drawn >= i)
 
 
-def _copies(chosen: NDArray[Any]) -> tuple[Ints, Ints]:
+def _list_copies(chosen: NDArray[Any]) -> tuple[Ints, Ints]:
     """Return the message and the destination of every copy."""
     if chosen.ndim == 1:
         return np.arange(len(chosen)), chosen
@@ -187,11 +200,11 @@ def _copies(chosen: NDArray[Any]) -> tuple[Ints, Ints]:
     return message, dest
 
 
-def _destinations(load: Workload, i: int, sends: int) -> NDArray[np.bool_]:
+def _draw_destination_sets(load: Workload, i: int, sends: int) -> NDArray[np.bool_]:
     """Draw the destinations of process i's multicasts or broadcasts, as a Boolean matrix (sends, n)."""
     n = load.processes
     others = n - 1
-    generator = stream(load.seed, i, DESTINATIONS)
+    generator = make_stream(load.seed, i, DESTINATIONS)
     chosen = np.zeros((sends, n), dtype=np.bool_)
     at = np.delete(np.arange(n), i)
     if load.load == "broadcast":
@@ -203,36 +216,36 @@ def _destinations(load: Workload, i: int, sends: int) -> NDArray[np.bool_]:
             block[empty, generator.integers(0, others, int(empty.sum()))] = True
             chosen[row : row + len(block), at] = block
     else:
-        counts = _counts(load, i, sends)
+        counts = _draw_destination_counts(load, i, sends)
         for row in range(0, sends, 4096):
             rank = generator.random((min(4096, sends - row), others)).argsort(axis=1).argsort(axis=1)
             chosen[row : row + len(rank), at] = rank < counts[row : row + len(rank), None]
     return chosen
 
 
-def _counts(load: Workload, i: int, sends: int) -> Ints:
+def _draw_destination_counts(load: Workload, i: int, sends: int) -> Ints:
     """Draw the number of destinations of each multicast."""
     n = load.processes
     if load.destinations == "half":
         return np.full(sends, max(1, n // 2))
-    generator = stream(load.seed, i, COUNTS)
+    generator = make_stream(load.seed, i, COUNTS)
     if load.destinations == "uniform":
         return generator.integers(1, n, sends)
     most = n if n % 2 == 0 else n - 1
     return np.minimum(generator.integers(0, most + 1, sends), n - 1)
 
 
-def _cut(
+def _truncate_schedule(
     load: Workload, sender: Ints, sent: Floats, chosen: NDArray[Any], dependent: NDArray[np.bool_],
     delays: list[Floats],
 ) -> Schedule | None:  # fmt: skip
     """Return the schedule up to the time when every process has received enough; None if too few sends were drawn."""
     n = load.processes
-    message, dest = _copies(chosen)
+    message, dest = _list_copies(chosen)
     delay = np.empty(len(dest))
-    delay[grouped(sender[message])] = np.concatenate(delays)  # a process draws for its copies in their order
-    arrived = in_order(sender[message] * n + dest, sent[message] + delay, load.channel)
-    rank = ranks(dest, arrived, n)
+    delay[argsort_by_group(sender[message])] = np.concatenate(delays)  # a process draws for its copies in their order
+    arrived = apply_channel_order(sender[message] * n + dest, sent[message] + delay, load.channel)
+    rank = arrival_ranks(dest, arrived, n)
     needed = load.warmup + load.measured
     last = rank == needed - 1
     if int(last.sum()) < n:
@@ -248,20 +261,20 @@ def _cut(
     window = (float(warm.max()) if len(warm) else 0.0, float(arrived[rank == needed - 1].min()))
     return Schedule(
         sender=sender.astype(np.int32),
-        number=(places(sender, n) + 1).astype(np.int32),
+        number=(index_within_group(sender, n) + 1).astype(np.int32),
         sent=sent,
         first=np.searchsorted(message, np.arange(messages + 1)).astype(np.int64),
-        mask=masks(chosen, n),
+        mask=destination_masks(chosen, n),
         dest=dest.astype(np.int32),
         message=message.astype(np.int32),
         delay=delay,
         arrived=arrived,
         measured=(rank >= load.warmup) & (rank < needed),
-        events=events(sent, arrived),
+        events=merge_events(sent, arrived),
         dependent=dependent[:messages] if load.dependence is not None else np.zeros(0, dtype=np.bool_),
         window=window,
         seed=load.seed,
-        shape=SHAPES[load.delay_shape],
+        shape=DISTRIBUTIONS[load.delay_shape],
         mean=load.delay,
         processes=n,
     )

@@ -7,60 +7,67 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Generic, TypeVar
 
 from ...properties import UserProperty
-from ...question import Question
-from ..lifting.algorithm import CONTROL, STATE, Algorithm
-from ..lifting.evaluation import World
-from ..lifting.protocol import Protocol
+from ...question import Problem
+from ..lifting.algorithm import CONTROL, STATE, SymbolicAlgorithm
+from ..lifting.evaluation import Interpretation
+from ..lifting.protocol import SymbolicProtocol
 from . import stated
 from .conditions import SYSTEM
-from .guesses import Fact, Guesses
-from .meanings import slots
-from .samples import Samples, world_of
-from .search import Search
+from .guesses import CandidateGenerator, Conjunct
+from .meanings import find_slots
+from .samples import Samples, build_interpretation
+from .search import InvariantSearch
 
-Lifted = TypeVar("Lifted", Algorithm, Protocol)
+Encoding = TypeVar("Encoding", SymbolicAlgorithm, SymbolicProtocol)
 
 
-class Approach(ABC, Generic[Lifted]):
+class Strategy(ABC, Generic[Encoding]):
     """Samples runs, searches for an invariant, and checks that invariant again without Z3.
 
     `notes` explain the special terms in its conjuncts, and `lemmas` are the arguments that are not mechanised.
     """
 
-    def __init__(self, question: Question, lifted: Lifted, tick: Callable[[str], None]) -> None:
-        self.question, self.loaded, self.bounds, self.tick = question, question.calls.loaded, question.bounds, tick
-        self.lifted: Lifted = lifted
+    def __init__(self, problem: Problem, encoding: Encoding, on_progress: Callable[[str], None]) -> None:
+        self.problem, self.loaded, self.bounds, self.on_progress = (
+            problem,
+            problem.calls.loaded,
+            problem.bounds,
+            on_progress,
+        )
+        self.encoding: Encoding = encoding
         self.notes, self.lemmas = dict[str, str](), list[str]()
 
     @abstractmethod
-    def samples(self) -> Samples:
+    def sample_runs(self) -> Samples:
         """Sample random runs. Raises Unsupported if the formulas disagree with the Python model."""
 
     @abstractmethod
-    def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
         """Create the invariant search over the hints and the templates that hold in the samples."""
 
-    def guesses(self, samples: Samples, skipped: Sequence[str] = ()) -> list[Guesses]:
+    def create_generators(self, samples: Samples, skipped: Sequence[str] = ()) -> list[CandidateGenerator]:
         """Create a candidate generator for each slot of the state and of a copy, except under the `skipped` paths."""
         return [
-            Guesses(slot, samples.worlds[holder], self.bounds.dests, self.tick)
-            for holder, shape in ((STATE, self.lifted.state), (CONTROL, self.lifted.control))
-            for slot in slots(shape, holder, holder)
+            CandidateGenerator(slot, samples.interpretations[holder], self.bounds.dests, self.on_progress)
+            for holder, shape in ((STATE, self.encoding.state), (CONTROL, self.encoding.control))
+            for slot in find_slots(shape, holder, holder)
             if not any(f"{slot.symbol.name}.".startswith(f"{path}.") for path in skipped)
         ]
 
-    def fact_of(self, wanted: UserProperty) -> Fact:
+    def translate_property(self, user_property: UserProperty) -> Conjunct:
         """Translate a user's property into a conjunct. Raises Unsupported."""
-        return stated.fact_of(wanted, self.loaded.model, self.lifted)
+        return stated.translate_property(user_property, self.loaded.model, self.encoding)
 
-    def judged(self, facts: Sequence[Fact], sends: int) -> Iterator[bool]:
+    def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Yield, for each global state reachable with `sends` sends, whether the non-local conjuncts hold."""
         yield from ()
 
-    def is_local(self, fact: Fact) -> bool:
+    def is_local(self, conjunct: Conjunct) -> bool:
         """Return whether `check` can evaluate the conjunct as a property of one state or one copy."""
-        return fact.holder != SYSTEM
+        return conjunct.holder != SYSTEM
 
-    def worlds(self, **about: Any) -> Sequence[World]:
+    def build_interpretations(self, **about: Any) -> Sequence[Interpretation]:
         """Build the interpretations in which local conjuncts must hold, for the keyword `state` or `copy`."""
-        return [world_of(self.lifted, self.bounds.processes, **about)]
+        return [build_interpretation(self.encoding, self.bounds.processes, **about)]

@@ -10,167 +10,201 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from precede.proofs.answering import signals_between_questions
+from precede.proofs.answering import defer_signals
 
 from ...errors import UsageError
 from ...properties import UserProperty
-from ...question import Question
-from ..lifting.algorithm import STATE, Algorithm, lift
-from ..lifting.differences import Rebuilding
-from ..lifting.evaluation import World
-from ..lifting.looping import lift_with_loops
-from ..lifting.protocol import Protocol, lift_protocol
+from ...question import Problem
+from ..lifting.algorithm import STATE, SymbolicAlgorithm, translate_direct
+from ..lifting.differences import DecodingModel
+from ..lifting.evaluation import Interpretation
+from ..lifting.looping import translate_with_loops
+from ..lifting.protocol import SymbolicProtocol, translate_protocol
 from ..lifting.shape_types import has_groups
-from ..lifting.values import Outside
+from ..lifting.values import Unsupported
 from . import difference_facts, news, stated
-from .approach import Approach
-from .buffers import collections, message_axis
-from .conditions import Conditions
-from .event_clocks import ByEvents, counts_events
-from .guesses import Fact
-from .loop_samples import ObservedInTurns
-from .moment_proof import moment_proof
-from .network import basics
+from .approach import Strategy
+from .buffers import find_collections, find_message_axis
+from .conditions import DirectConditions
+from .event_clocks import EventClockStrategy, counts_events
+from .guesses import Conjunct
+from .loop_samples import IteratingObserver
+from .moment_proof import create_ghost_strategy
+from .network import basic_invariants
 from .network_conditions import NetworkConditions
-from .network_samples import every_state, sample_protocol
+from .network_samples import explore_batches, sample_protocol
 from .network_search import NetworkSearch
-from .samples import Samples, sample
-from .search import Search
+from .samples import Samples, sample_direct
+from .search import InvariantSearch
 from .weak_samples import WeakSamples, sample_weak
 from .weak_search import WeakSearch
-from .weak_stated import WithWeakPasts
+from .weak_stated import WeakPropertyInterpreter
 
 
 def approaches(
-    question: Question, hints: Sequence[UserProperty], tick: Callable[[str], None]
-) -> Iterator[Approach[Any] | Outside]:
+    problem: Problem, hints: Sequence[UserProperty], on_progress: Callable[[str], None]
+) -> Iterator[Strategy[Any] | Unsupported]:
     """Yield the strategies that fit the model, best first; an Unsupported error for one whose translation fails.
 
     Raises UsageError for a channel that no theory covers.
     """
-    is_weak = question.calls.model.semantic or "CausalOrder" not in question.properties
-    if not is_weak and (moments := moment_proof(question, tick)):
-        yield moments
+    is_weak = problem.calls.model.semantic or "CausalOrder" not in problem.properties
+    if not is_weak and (ghost_strategy := create_ghost_strategy(problem, on_progress)):
+        yield ghost_strategy
     try:
-        lifted = _lifted(question)
-    except Outside as error:
+        encoding = _translate_model(problem)
+    except Unsupported as error:
         yield error
         return
-    if isinstance(lifted, Algorithm) and question.bounds.channel == "rendezvous":
+    if isinstance(encoding, SymbolicAlgorithm) and problem.bounds.channel == "rendezvous":
         raise UsageError("a proof covers --channel rendezvous only for a model that says direct = False")
-    if not is_weak and all(isinstance(p, str) and p != "Minimality" for p in (*question.properties, *hints)):
+    if not is_weak and all(isinstance(p, str) and p != "Minimality" for p in (*problem.properties, *hints)):
         # These two strategies redefine states and pasts, so they cannot express the user's properties.
-        if found := difference_facts.extended(question, lifted, tick):
-            yield ByDifferences(*found, tick)
-            if isinstance(lifted, Protocol):
+        if found := difference_facts.extend_problem(problem, encoding, on_progress):
+            yield DeltaStrategy(*found, on_progress)
+            if isinstance(encoding, SymbolicProtocol):
                 return
-        if isinstance(lifted, Algorithm) and question.bounds.dests != "broadcast" and counts_events(lifted):
-            yield ByEvents(question, lifted, tick)
-    if isinstance(lifted, Protocol):
-        yield ByNetwork(question, lifted, tick)
+        if isinstance(encoding, SymbolicAlgorithm) and problem.bounds.dests != "broadcast" and counts_events(encoding):
+            yield EventClockStrategy(problem, encoding, on_progress)
+    if isinstance(encoding, SymbolicProtocol):
+        yield NetworkStrategy(problem, encoding, on_progress)
     else:
-        yield (ByWeakPasts if is_weak else ByPasts)(question, lifted, tick)
+        yield (WeakOrderStrategy if is_weak else CausalPastStrategy)(problem, encoding, on_progress)
 
 
-def _lifted(question: Question) -> Algorithm | Protocol:
-    model = question.calls.loaded.model
-    with signals_between_questions():
+def _translate_model(problem: Problem) -> SymbolicAlgorithm | SymbolicProtocol:
+    model = problem.calls.loaded.model
+    with defer_signals():
         if model.direct:
-            return lift(model)
-        with suppress(Outside):
-            return lift_protocol(model, question.bounds.dests)
-        return lift_with_loops(model, question.bounds.dests)
+            return translate_direct(model)
+        with suppress(Unsupported):
+            return translate_protocol(model, problem.bounds.dests)
+        return translate_with_loops(model, problem.bounds.dests)
 
 
-class ByPasts(Approach[Algorithm]):
+class CausalPastStrategy(Strategy[SymbolicAlgorithm]):
     """The strategy for a direct model that guarantees causal order."""
 
-    def samples(self) -> Samples:
+    def sample_runs(self) -> Samples:
         """Sample random runs."""
-        return sample(self.loaded, self.lifted, self.bounds, self.tick)
+        return sample_direct(self.loaded, self.encoding, self.bounds, self.on_progress)
 
-    def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
         """Create the search in the base theory of causal pasts."""
-        hints = [*hints, *news.facts(self.lifted.state, self.lifted.control, samples.worlds)]
-        return Search(Conditions(self.lifted, self.bounds), self.guesses(samples), hints, self.tick, effort, deadline)
-
-
-class ByWeakPasts(Approach[Algorithm]):
-    """The strategy for a direct model that guarantees an order weaker than causal order."""
-
-    def samples(self) -> Samples:
-        """Sample random runs, which may violate causal order."""
-        return sample_weak(self.loaded, self.lifted, self.bounds, self.tick)
-
-    def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
-        """Create the search in the weak-order theory."""
-        assert isinstance(samples, WeakSamples)
-        self.weak = WeakSearch(self.question, self.lifted, samples, list(hints), self.tick, effort, deadline)
-        self.notes, self.lemmas = self.weak.notes(), self.weak.lemmas()
-        return self.weak
-
-    def fact_of(self, wanted: UserProperty) -> Fact:
-        """Translate a user's property into a conjunct of the weak-order theory."""
-        return stated.fact_of(wanted, self.loaded.model, self.lifted, WithWeakPasts(self.loaded.model))
-
-    def worlds(self, **about: Any) -> Sequence[World]:
-        """Build the interpretations under the proof plan that the search has chosen."""
-        return list(self.weak.worlds(**about))
-
-
-class ByNetwork(Approach[Protocol]):
-    """The strategy for a model with signals, buffers or relays."""
-
-    explained: Sequence[str] = ()
-    """The paths of further fields for which no candidates are generated."""
-
-    def samples(self) -> Samples:
-        """Sample random runs. If a loop iterates twice, switch to an encoding with one step per iteration."""
-        protocol = self.lifted
-        if has_groups(protocol.state, protocol.control, *protocol.signals):
-            what = "a set of processes is the key of an entry, and the model is not direct"
-            raise Outside(what, "use a process, or (sender, number), as the key").at(protocol.handlers[1].place)
-        try:
-            return sample_protocol(self.loaded, protocol, self.bounds, self.tick, observe=ObservedInTurns)
-        except Outside:
-            with signals_between_questions():
-                if protocol.loops or not (protocol := lift_with_loops(self.loaded.model, self.bounds.dests)).loops:
-                    raise
-        self.lifted = protocol
-        return self.samples()
-
-    def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
-        """Create the search in the network theory."""
-        skipped = [path for path, shape in collections(self.lifted.state) if message_axis(shape) is not None]
-        skipped += self.explained
-        with signals_between_questions():
-            conditions = NetworkConditions(self.lifted, self.bounds)
-        return NetworkSearch(
-            conditions, samples.systems, lambda: self.guesses(samples, skipped), hints, self.tick, effort, deadline
+        hints = [*hints, *news.find_candidates(self.encoding.state, self.encoding.control, samples.interpretations)]
+        return InvariantSearch(
+            DirectConditions(self.encoding, self.bounds),
+            self.create_generators(samples),
+            hints,
+            self.on_progress,
+            effort,
+            deadline,
         )
 
-    def judged(self, facts: Sequence[Fact], sends: int) -> Iterator[bool]:
+
+class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
+    """The strategy for a direct model that guarantees an order weaker than causal order."""
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs, which may violate causal order."""
+        return sample_weak(self.loaded, self.encoding, self.bounds, self.on_progress)
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search in the weak-order theory."""
+        assert isinstance(samples, WeakSamples)
+        self.weak_search = WeakSearch(
+            self.problem, self.encoding, samples, list(hints), self.on_progress, effort, deadline
+        )
+        self.notes, self.lemmas = self.weak_search.notes(), self.weak_search.lemmas()
+        return self.weak_search
+
+    def translate_property(self, user_property: UserProperty) -> Conjunct:
+        """Translate a user's property into a conjunct of the weak-order theory."""
+        return stated.translate_property(
+            user_property, self.loaded.model, self.encoding, WeakPropertyInterpreter(self.loaded.model)
+        )
+
+    def build_interpretations(self, **about: Any) -> Sequence[Interpretation]:
+        """Build the interpretations under the proof plan that the search has chosen."""
+        return list(self.weak_search.build_interpretations(**about))
+
+
+class NetworkStrategy(Strategy[SymbolicProtocol]):
+    """The strategy for a model with signals, buffers or relays."""
+
+    skipped_paths: Sequence[str] = ()
+    """The paths of further fields for which no candidates are generated."""
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs. If a loop iterates twice, switch to an encoding with one step per iteration."""
+        protocol = self.encoding
+        if has_groups(protocol.state, protocol.control, *protocol.signals):
+            what = "a set of processes is the key of an entry, and the model is not direct"
+            raise Unsupported(what, "use a process, or (sender, number), as the key").at(protocol.handlers[1].location)
+        try:
+            return sample_protocol(self.loaded, protocol, self.bounds, self.on_progress, observe=IteratingObserver)
+        except Unsupported:
+            with defer_signals():
+                if protocol.loops or not (protocol := translate_with_loops(self.loaded.model, self.bounds.dests)).loops:
+                    raise
+        self.encoding = protocol
+        return self.sample_runs()
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search in the network theory."""
+        skipped = [
+            path for path, shape in find_collections(self.encoding.state) if find_message_axis(shape) is not None
+        ]
+        skipped += self.skipped_paths
+        with defer_signals():
+            conditions = NetworkConditions(self.encoding, self.bounds)
+        return NetworkSearch(
+            conditions,
+            samples.global_states,
+            lambda: self.create_generators(samples, skipped),
+            hints,
+            self.on_progress,
+            effort,
+            deadline,
+        )
+
+    def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Evaluate the global conjuncts in all reachable states, in breadth-first order."""
-        formulas = [*basics(self.lifted).values(), *(fact.formula for fact in facts if not self.is_local(fact))]
+        formulas = [
+            *basic_invariants(self.encoding).values(),
+            *(conjunct.formula for conjunct in conjuncts if not self.is_local(conjunct)),
+        ]
         bounds = replace(self.bounds, sends=sends, sends_per_process=None)
-        for level in every_state(ObservedInTurns(self.loaded, self.lifted, bounds), self.tick):
+        for level in explore_batches(IteratingObserver(self.loaded, self.encoding, bounds), self.on_progress):
             yield from [all(map(level.holds, formulas))] * len(level.tables)
 
 
-class ByDifferences(ByNetwork):
+class DeltaStrategy(NetworkStrategy):
     """The strategy for a model that transmits differences. Its problem is about the `DecodingModel` wrapper."""
 
-    def __init__(self, question: Question, lifted: Protocol, samples: Samples, tick: Callable[[str], None]) -> None:
-        super().__init__(question, lifted, tick)
+    def __init__(
+        self, problem: Problem, encoding: SymbolicProtocol, samples: Samples, on_progress: Callable[[str], None]
+    ) -> None:
+        super().__init__(problem, encoding, on_progress)
         self._samples, self.notes, self.lemmas = samples, {"rebuilt": difference_facts.NOTE}, [difference_facts.LEMMA]
 
-    def samples(self) -> Samples:
+    def sample_runs(self) -> Samples:
         """Return the samples that were taken to decide that this strategy applies."""
         return self._samples
 
-    def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
         """Create the search, with additional candidates about the decoded values."""
         model = self.loaded.model
-        assert isinstance(model, Rebuilding)
-        more, self.explained = difference_facts.facts_and_fields(model, self.lifted, samples.worlds[STATE])
-        return super().search(samples, [*hints, *more], effort, deadline)
+        assert isinstance(model, DecodingModel)
+        more, self.skipped_paths = difference_facts.find_candidates(
+            model, self.encoding, samples.interpretations[STATE]
+        )
+        return super().create_search(samples, [*hints, *more], effort, deadline)

@@ -12,23 +12,23 @@ from precede.models import Message
 
 from ..lifting import terms as f
 from ..lifting.algorithm import CONTROL, DEST, ME, STATE
-from ..lifting.protocol import Protocol
+from ..lifting.protocol import SymbolicProtocol
 from ..lifting.shapes import Entries, Fields, Scalar, Shape
-from ..lifting.solver import valid
+from ..lifting.solver import is_valid
 from ..lifting.terms import BOOL, INT, PROCESS, Symbol, Term
-from .meanings import slots
-from .network import in_system, of_all
+from .meanings import find_slots
+from .network import global_symbol, to_global
 
 
-def collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Entries]]:
+def find_collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Entries]]:
     """Yield the outermost sets and queues of a state, with their paths."""
     if isinstance(shape, Entries) and shape.item is not None:
         yield path, shape
-    for name, part in shape.named(path) if isinstance(shape, Fields) else ():
-        yield from collections(part, name)
+    for name, part in shape.with_paths(path) if isinstance(shape, Fields) else ():
+        yield from find_collections(part, name)
 
 
-def message_axis(shape: Entries) -> int | None:
+def find_message_axis(shape: Entries) -> int | None:
     """Return the key position of the sender of an entry's first Message (its number follows), or None."""
     for axis, place in enumerate(shape.keys()):
         part = shape.item
@@ -40,25 +40,25 @@ def message_axis(shape: Entries) -> int | None:
     return None
 
 
-def originals(protocol: Protocol) -> dict[Symbol, Term]:
+def find_redundant_fields(protocol: SymbolicProtocol) -> dict[Symbol, Term]:
     """Return a definition for each redundant field. Z3 has shown that every step preserves it in all entries."""
-    options = dict(_options(protocol))
+    options = dict(_candidate_definitions(protocol))
     while True:
         chosen = {symbol: terms[0] for symbol, terms in options.items() if terms}
-        wrong = next(_not_kept(protocol, chosen), None)
+        wrong = next(_find_unpreserved(protocol, chosen), None)
         if wrong is None:
             return chosen
         del options[wrong][0]
 
 
-def _options(protocol: Protocol) -> Iterator[tuple[Symbol, list[Term]]]:
-    for slot in (*slots(protocol.state, STATE, STATE), *slots(protocol.control, CONTROL, CONTROL)):
+def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol, list[Term]]]:
+    for slot in (*find_slots(protocol.state, STATE, STATE), *find_slots(protocol.control, CONTROL, CONTROL)):
         if slot.symbol.sort == INT and slot.present is f.TRUE and len(slot.symbol.takes) <= (slot.holder == STATE):
             yield slot.symbol, [f.ZERO]
-    sources = [of_all(slot.symbol) for slot in slots(protocol.control, CONTROL, CONTROL)]
-    for path, shape in collections(protocol.state):
-        if (axis := message_axis(shape)) is not None:
-            for symbol in [slot.symbol for slot in slots(shape, path, path)][1:]:
+    sources = [global_symbol(slot.symbol) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
+    for path, shape in find_collections(protocol.state):
+        if (axis := find_message_axis(shape)) is not None:
+            for symbol in [slot.symbol for slot in find_slots(shape, path, path)][1:]:
                 message, rest = symbol.axes[axis : axis + 2], symbol.axes[len(shape.keys()) :]
                 form = tuple(x.sort for x in rest), symbol.sort
                 found = [one(*message, ME, *rest) for one in sources if (one.takes[3:], one.sort) == form]
@@ -66,11 +66,11 @@ def _options(protocol: Protocol) -> Iterator[tuple[Symbol, list[Term]]]:
                 yield symbol, [DEST(*message, *rest), *found] if form == ((PROCESS,), BOOL) else found
 
 
-def _not_kept(protocol: Protocol, chosen: dict[Symbol, Term]) -> Iterator[Symbol]:
+def _find_unpreserved(protocol: SymbolicProtocol, chosen: dict[Symbol, Term]) -> Iterator[Symbol]:
     for handler in protocol.handlers:
         for move in handler.moves:
             carried = (cell for one in move.transmissions for cell in one.cells)
             for cell in (cell for cell in (*move.cells, *carried) if cell.symbol in chosen):
                 given = f.and_(move.guard, cell.present, *(choice.formula for choice in handler.choices))
-                if not valid(in_system(f.expand(f.implies(given, f.eq(cell.value, chosen[cell.symbol])), chosen))):
+                if not is_valid(to_global(f.expand(f.implies(given, f.eq(cell.value, chosen[cell.symbol])), chosen))):
                     yield cell.symbol

@@ -13,11 +13,11 @@ from typing import NamedTuple
 
 from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
 from ..lifting.terms import (
-    COUNT,
-    FIRST,
+    FIRST_PROCESS,
     INT,
     ONE,
     PROCESS,
+    PROCESS_COUNT,
     RANK,
     ZERO,
     Symbol,
@@ -33,7 +33,7 @@ from ..lifting.terms import (
     lt,
     not_,
     or_,
-    shifted,
+    plus,
     variable,
 )  # fmt: skip
 
@@ -41,10 +41,10 @@ CLOCK = Symbol("clock", (PROCESS, INT, PROCESS), INT)
 """clock(k, t, q): how many messages of q are in the past of the send of k.t, without k.t itself."""
 LATEST = Symbol("latest", (PROCESS, INT, PROCESS), INT)
 """latest(k, t, d): the number of the latest of the first t messages of k that goes to d; 0 if none does."""
-AMOUNT = Symbol("amount", (PROCESS, INT, PROCESS), INT)
+COUNT_TO = Symbol("amount", (PROCESS, INT, PROCESS), INT)
 """count_to(k, t, d): how many of the first t messages of k go to d."""
 
-COUNTERS = frozenset({LATEST, AMOUNT})
+COUNTERS = frozenset({LATEST, COUNT_TO})
 
 k, q, d = (variable(name, PROCESS) for name in "kqd")
 t, u = (variable(name, INT) for name in "tu")
@@ -55,12 +55,12 @@ def within(number: Term, top: Term) -> Term:
     return and_(le(ONE, number), le(number, top))
 
 
-def larger(a: Term, b: Term) -> Term:
+def maximum(a: Term, b: Term) -> Term:
     """Return the term max(a, b)."""
     return arithmetic("max", a, b)
 
 
-class Cut(NamedTuple):
+class SymbolicPast(NamedTuple):
     """A causal past as functions. Each field counts a prefix of the messages of process k."""
 
     known: Callable[..., Term]
@@ -88,82 +88,83 @@ class Cut(NamedTuple):
         """Return the formula "the Propagation Constraints of Kshemkalyani and Singhal require tracking k.t for d"."""
         return and_(self.pending(k, t, d), lt(self.covered(k, d), t))
 
-    def after_send(self, sender: Term, number: Term = NUMBER) -> Cut:
+    def after_send(self, sender: Term, number: Term = NUMBER) -> SymbolicPast:
         """Return this past of the sender after it has sent the message `number`."""
-        return Cut(
+        return SymbolicPast(
             lambda k: ite(eq(k, sender), number, self.known(k)),
             lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), number, self.seen(k, d)),
             lambda k, d: ite(DEST(sender, number, d), self.known(k), self.covered(k, d)),
             self.known,
         )
 
-    def after_delivery(self, sent: Cut) -> Cut:
+    def after_delivery(self, sent: SymbolicPast) -> SymbolicPast:
         """Return this past of ME after a delivery; `sent` is the past just after the message's send."""
-        return Cut(
-            lambda k: larger(self.known(k), sent.known(k)),
-            lambda k, d: larger(self.seen(k, d), ite(eq(d, ME), sent.known(k), sent.seen(k, d))),
-            lambda k, d: larger(self.covered(k, d), sent.covered(k, d)),
-            lambda k: larger(self.followed(k), sent.followed(k)),
+        return SymbolicPast(
+            lambda k: maximum(self.known(k), sent.known(k)),
+            lambda k, d: maximum(self.seen(k, d), ite(eq(d, ME), sent.known(k), sent.seen(k, d))),
+            lambda k, d: maximum(self.covered(k, d), sent.covered(k, d)),
+            lambda k: maximum(self.followed(k), sent.followed(k)),
         )
 
     def axioms(self, owner: Term, load: str) -> list[Term]:
         """Return the axioms that hold of every past of the process `owner`."""
         known, seen, covered, followed = self.known(k), self.seen(k, d), self.covered(k, d), self.followed(k)
-        to_all = [forall([k, d], le(followed, larger(covered, seen)))] if load == "broadcast" else []
+        to_all = [forall([k, d], le(followed, maximum(covered, seen)))] if load == "broadcast" else []
         return [
             forall([k], le(ZERO, known)),
             forall([k, d], and_(le(ZERO, seen), le(seen, known), implies(eq(d, owner), eq(seen, known)))),
-            forall([k, d], and_(le(ZERO, covered), le(covered, known), le(shifted(self.latest(k, d), -1), covered))),
-            forall([k], and_(le(ZERO, followed), le(followed, known), le(shifted(known, -1), followed))),
+            forall([k, d], and_(le(ZERO, covered), le(covered, known), le(plus(self.latest(k, d), -1), covered))),
+            forall([k], and_(le(ZERO, followed), le(followed, known), le(plus(known, -1), followed))),
             forall([q, u, k], implies(self.has(q, u), le(CLOCK(q, u, k), known))),
             forall([q, u, k], implies(self.has(q, u), le(CLOCK(q, u, k), followed))),
             *to_all,
         ]
 
 
-def symbols_of(holder: str) -> list[Symbol]:
+def past_symbols(holder: str) -> list[Symbol]:
     """Return the uninterpreted functions for the past of a state or of a copy (the `holder`)."""
     return [
-        Symbol(f"{name} of {holder}", (PROCESS,) * n, INT) for name, n in zip(Cut._fields, (1, 2, 2, 1), strict=True)
+        Symbol(f"{name} of {holder}", (PROCESS,) * n, INT)
+        for name, n in zip(SymbolicPast._fields, (1, 2, 2, 1), strict=True)
     ]
 
 
-def becoming(holder: str, cut: Cut) -> dict[Symbol, Term]:
+def define_past(holder: str, past: SymbolicPast) -> dict[Symbol, Term]:
     """Return the definitions that make `past` the past of a state, or of a copy."""
-    return {symbol: field(*symbol.axes) for symbol, field in zip(symbols_of(holder), cut, strict=True)}
+    return {symbol: field(*symbol.axes) for symbol, field in zip(past_symbols(holder), past, strict=True)}
 
 
-OF_STATE, OF_COPY = Cut._make(symbols_of(STATE)), Cut._make(symbols_of(CONTROL))
+STATE_PAST, COPY_PAST = SymbolicPast._make(past_symbols(STATE)), SymbolicPast._make(past_symbols(CONTROL))
 """The past of ME, and the past of SENDER just before it sent the copy."""
-AFTER = {
-    "start": Cut(*[lambda *_: ZERO] * 4),
-    "send": OF_STATE.after_send(ME),
-    "receive": OF_STATE.after_delivery(OF_COPY.after_send(SENDER)),
+PAST_AFTER = {
+    "start": SymbolicPast(*[lambda *_: ZERO] * 4),
+    "send": STATE_PAST.after_send(ME),
+    "receive": STATE_PAST.after_delivery(COPY_PAST.after_send(SENDER)),
 }
 """The past of ME after each step."""
 
-TO_ALL = {
+BROADCAST_DEFINITIONS = {
     DEST: and_(le(ONE, DEST.axes[1]), not_(eq(DEST.axes[0], DEST.axes[2]))),
-    **{symbol: ite(eq(DEST.axes[0], DEST.axes[2]), ZERO, DEST.axes[1]) for symbol in (LATEST, AMOUNT)},
+    **{symbol: ite(eq(DEST.axes[0], DEST.axes[2]), ZERO, DEST.axes[1]) for symbol in (LATEST, COUNT_TO)},
 }
 """Closed forms of these functions if every message is a broadcast."""
 
-COUNTING = [
+COUNTER_AXIOMS = [
     forall([k, t, d], implies(DEST(k, t, d), and_(le(ONE, t), not_(eq(k, d))))),
     forall([k, t, d], implies(le(ZERO, t), or_(
         eq(LATEST(k, t, d), ZERO), and_(within(LATEST(k, t, d), t), DEST(k, LATEST(k, t, d), d))))),
     forall([k, t, u, d], implies(and_(DEST(k, u, d), le(u, t)), le(u, LATEST(k, t, d)))),
     forall([k, t, d], implies(le(ZERO, t), and_(
-        le(ZERO, AMOUNT(k, t, d)), eq(eq(AMOUNT(k, t, d), ZERO), eq(LATEST(k, t, d), ZERO))))),
+        le(ZERO, COUNT_TO(k, t, d)), eq(eq(COUNT_TO(k, t, d), ZERO), eq(LATEST(k, t, d), ZERO))))),
     forall([k, t, u, d], implies(and_(le(ZERO, u), le(ZERO, t)), eq(
-        le(AMOUNT(k, t, d), AMOUNT(k, u, d)), le(LATEST(k, t, d), u)))),
+        le(COUNT_TO(k, t, d), COUNT_TO(k, u, d)), le(LATEST(k, t, d), u)))),
 ]  # fmt: skip
 
-DUE = forall([k], le(OF_COPY.latest(k, ME), OF_STATE.known(k)))
+DELIVERABLE = forall([k], le(COPY_PAST.latest(k, ME), STATE_PAST.known(k)))
 """Causal order allows ME to deliver the copy: it has delivered every message to it in the copy's past."""
-STAMPED = forall([k], eq(CLOCK(ME, NUMBER, k), OF_STATE.known(k)))
+SEND_HAS_OWN_PAST = forall([k], eq(CLOCK(ME, NUMBER, k), STATE_PAST.known(k)))
 """The past of the message that ME sends is the past of ME."""
-IN_TURN = le(OF_COPY.latest(SENDER, ME), OF_STATE.known(SENDER))
+IN_FIFO_ORDER = le(COPY_PAST.latest(SENDER, ME), STATE_PAST.known(SENDER))
 """ME has delivered the sender's earlier messages to it."""
 
 
@@ -172,7 +173,7 @@ def last_missing(k: Term, t: Term) -> Term:
 
     Such a message exists unless the copy is DELIVERABLE: a past is finite, so some missing message is a last one.
     """
-    return and_(eq(t, OF_COPY.latest(k, ME)), lt(OF_STATE.known(k), t), OF_COPY.required(k, t, ME))
+    return and_(eq(t, COPY_PAST.latest(k, ME)), lt(STATE_PAST.known(k), t), COPY_PAST.required(k, t, ME))
 
 
 def axioms(step: str, load: str) -> list[Term]:
@@ -182,25 +183,25 @@ def axioms(step: str, load: str) -> list[Term]:
     own sender.
     """
     found = [
-        forall([k], within(RANK(k), COUNT)),
+        forall([k], within(RANK(k), PROCESS_COUNT)),
         forall([k, q], implies(and_(le(RANK(k), RANK(q)), le(RANK(q), RANK(k))), eq(k, q))),
-        le(RANK(FIRST), ONE),
-        *([] if load == "broadcast" else COUNTING),
+        le(RANK(FIRST_PROCESS), ONE),
+        *([] if load == "broadcast" else COUNTER_AXIOMS),
     ]
     if load == "unicast":
         found.append(forall([k, t, d, q], implies(and_(DEST(k, t, d), DEST(k, t, q)), eq(d, q))))
     if step == "start":
         return found
-    here = OF_STATE
+    here = STATE_PAST
     if step not in ("send", "receive"):
         return [*found, *here.axioms(ME, load)]
-    sender, before = (ME, here) if step == "send" else (SENDER, OF_COPY)
-    earlier = AMOUNT(sender, before.known(sender), d)
+    sender, before = (ME, here) if step == "send" else (SENDER, COPY_PAST)
+    earlier = COUNT_TO(sender, before.known(sender), d)
     found += [
         *here.axioms(ME, load),
-        eq(NUMBER, shifted(before.known(sender), 1)),
+        eq(NUMBER, plus(before.known(sender), 1)),
         forall([k], eq(CLOCK(sender, NUMBER, k), before.known(k))),
-        forall([d], eq(AMOUNT(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), shifted(earlier, 1), earlier))),
+        forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(earlier, 1), earlier))),
     ]
     if step == "send":
         return [*found, exists([d], DEST(ME, NUMBER, d))]
@@ -211,6 +212,6 @@ def axioms(step: str, load: str) -> list[Term]:
         and_(DEST(SENDER, NUMBER, ME), lt(here.known(SENDER), NUMBER), le(before.known(ME), here.known(ME))),
         forall([k], le(before.seen(k, ME), here.known(k))),
         forall([k], le(here.seen(k, SENDER), before.known(k))),
-        implies(DUE, forall([k], le(before.covered(k, ME), here.known(k)))),
+        implies(DELIVERABLE, forall([k], le(before.covered(k, ME), here.known(k)))),
         implies(knows_all, forall([k], le(before.followed(k), here.followed(k)))),
     ]

@@ -14,16 +14,16 @@ from itertools import product
 
 from ...bounds import Bounds
 from ..lifting import terms as f
-from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, Algorithm
-from ..lifting.groups import group_of
+from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
+from ..lifting.groups import message_group
 from ..lifting.terms import Term
 from . import clocks, group_counters
-from .guesses import Fact
+from .guesses import Conjunct
 
 SYSTEM = "system"
 """The `holder` of a conjunct about the global state: all processes and all packets together."""
-SO_LONG = "a copy waits as long as causal order demands"
-NO_LONGER = "a copy waits no longer than causal order demands"
+WAITS_LONG_ENOUGH = "a copy waits as long as causal order demands"
+WAITS_NO_LONGER = "a copy waits no longer than causal order demands"
 
 
 @dataclass(frozen=True)
@@ -39,7 +39,7 @@ class Condition:
     """Whether it is about a copy that ME has not delivered, as every condition of `receive` is."""
     in_passing: bool = False
     """Whether ME may only be relaying the copy of `receive`, so that the axioms of a receipt do not apply."""
-    keeps: Fact | None = None
+    keeps: Conjunct | None = None
     """The conjunct that the step must preserve; None for a goal."""
 
     @property
@@ -63,87 +63,87 @@ class Theory(ABC):
     """
 
     goals: dict[str, list[Condition]]
-    absurd: list[list[Condition]]
+    vacuity_checks: list[list[Condition]]
 
     def __init__(self, load: str) -> None:
         self.load, self._axioms = load, cache(clocks.axioms)
 
-    def keeping(self, fact: Fact) -> list[Condition]:
+    def preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
         """Return the conditions that make a conjunct hold initially and after every step."""
-        parts = (replace(fact, formula=part) for part in _directions(fact.formula))
-        return [replace(one, keeps=fact) for part in parts for one in self._keeping(part)]
+        parts = (replace(conjunct, formula=part) for part in _split_formula(conjunct.formula))
+        return [replace(one, keeps=conjunct) for part in parts for one in self._preservation_conditions(part)]
 
     @abstractmethod
-    def _keeping(self, fact: Fact) -> Iterable[Condition]: ...
+    def _preservation_conditions(self, conjunct: Conjunct) -> Iterable[Condition]: ...
 
     @abstractmethod
-    def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
+    def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the formulas for Z3: the hypotheses of the step, the goal, and the conjuncts."""
 
-    def axioms(self, condition: Condition, symbols: frozenset[f.Symbol]) -> list[Term]:
+    def relevant_axioms(self, condition: Condition, symbols: frozenset[f.Symbol]) -> list[Term]:
         """Return those axioms of the step that mention only the functions that occur."""
         step = "receive" if condition.has_copy else "relay" if condition.in_passing else condition.step
-        symbols |= {DEST, f.COUNT.data, *(clocks.symbols_of(holder)[0] for holder in (STATE, CONTROL))}
-        symbols |= {group_counters.LATEST_IN} if group_counters.AMOUNT_IN in symbols else set()
-        return [x for x in (*self._axioms(step, self.load), *group_counters.axioms(step)) if x.symbols <= symbols]
+        symbols |= {DEST, f.PROCESS_COUNT.data, *(clocks.past_symbols(holder)[0] for holder in (STATE, CONTROL))}
+        symbols |= {group_counters.LATEST_IN} if group_counters.COUNT_IN in symbols else set()
+        return [x for x in (*self._axioms(step, self.load), *group_counters.group_axioms(step)) if x.symbols <= symbols]
 
-    def under_load(self, term: Term) -> Term:
+    def specialise(self, term: Term) -> Term:
         """Simplify the term if every message is a broadcast."""
-        return f.expand(term, clocks.TO_ALL) if self.load == "broadcast" else term
+        return f.expand(term, clocks.BROADCAST_DEFINITIONS) if self.load == "broadcast" else term
 
 
-class Conditions(Theory):
+class DirectConditions(Theory):
     """The conditions of a direct model, for the load and the channels of `bounds`."""
 
-    pasts = clocks.AFTER
-    at_delivery: tuple[Term, ...] = (clocks.DUE,)
+    pasts = clocks.PAST_AFTER
+    at_delivery: tuple[Term, ...] = (clocks.DELIVERABLE,)
     """`pasts` is the past of ME after each step; `at_delivery` holds at every delivery in causal order."""
 
-    def __init__(self, algorithm: Algorithm, bounds: Bounds) -> None:
+    def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
         super().__init__(bounds.dests)
         self.algorithm, receive = algorithm, algorithm.receive
-        offered = (clocks.IN_TURN,) if bounds.channel == "fifo-delivery" else ()
+        offered = (clocks.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
         k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
-        early = (*offered, clocks.last_missing(k, t), *mentions(receive.guard.symbols, k, t))
-        readiness = [at_step(receive, (clocks.DUE,), receive.guard, NO_LONGER)]
+        early = (*offered, clocks.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
+        readiness = [at_step(receive, (clocks.DELIVERABLE,), receive.guard, WAITS_NO_LONGER)]
         obligations = [
-            Condition(action.name, place, (), formula, text)
+            Condition(action.name, location, (), formula, text)
             for action in (algorithm.start, algorithm.send, receive)
-            for formula, text, place in dict.fromkeys(action.obligations)
+            for formula, text, location in dict.fromkeys(action.obligations)
         ]
         self.goals = {
-            "CausalOrder": [at_step(receive, early, f.not_(receive.guard), SO_LONG), *obligations],
+            "CausalOrder": [at_step(receive, early, f.not_(receive.guard), WAITS_LONG_ENOUGH), *obligations],
             "Delivery": readiness, "NoNeedlessDelay": readiness,
             "Integrity": [],  # each copy is taken once, and by the obligations it delivers its own message only
         }  # fmt: skip
-        self.absurd = [
+        self.vacuity_checks = [
             [at_step(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
             [at_step(receive, (receive.guard, *self.at_delivery), f.FALSE, "no delivery happens")],
         ]
 
-    def _keeping(self, fact: Fact) -> list[Condition]:
+    def _preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
         start, send, receive = self.algorithm.start, self.algorithm.send, self.algorithm.receive
-        if fact.holder == CONTROL:
-            goal = f.expand(f.substitute(fact.formula, {SENDER: ME}), _after(send, self.pasts))
-            return [at_step(send, (send.guard, DEST(ME, NUMBER, TO)), goal, fact.text)]
+        if conjunct.holder == CONTROL:
+            goal = f.expand(f.substitute(conjunct.formula, {SENDER: ME}), _post_state(send, self.pasts))
+            return [at_step(send, (send.guard, DEST(ME, NUMBER, TO)), goal, conjunct.text)]
         return [
-            at_step(step, assumed, f.expand(fact.formula, _after(step, self.pasts)), fact.text)
+            at_step(step, assumed, f.expand(conjunct.formula, _post_state(step, self.pasts)), conjunct.text)
             for step, assumed in ((start, ()), (send, (send.guard,)), (receive, (receive.guard, *self.at_delivery)))
         ]
 
-    def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
+    def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
-        assert all(fact.holder in condition.holders for fact in facts)
-        known = [f.substitute(fact.formula, {TO: ME}) for fact in facts]
+        assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
+        known = [f.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
         symbols = f.and_(*known).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
-        given = [*self.axioms(condition, symbols | {clocks.LATEST}), *condition.assumed]
-        return list(map(self.under_load, given)), self.under_load(condition.goal), list(map(self.under_load, known))
+        given = [*self.relevant_axioms(condition, symbols | {clocks.LATEST}), *condition.assumed]
+        return list(map(self.specialise, given)), self.specialise(condition.goal), list(map(self.specialise, known))
 
 
-def _directions(formula: Term) -> tuple[Term, ...]:
+def _split_formula(formula: Term) -> tuple[Term, ...]:
     """Split a formula into conjuncts. An equivalence becomes two implications, which Z3 proves more easily."""
     if formula.op == "not" and formula.args[0].op == "exists":
-        bound, wrong = f.opened(formula.args[0])
+        bound, wrong = f.open_binder(formula.args[0])
         *given, last = f.conjuncts(wrong)
         if last.op == "not" and last.args[0].op == "=" and last.args[0].args[0].sort == f.BOOL:
             a, b = last.args[0].args
@@ -151,15 +151,15 @@ def _directions(formula: Term) -> tuple[Term, ...]:
     return f.conjuncts(formula)
 
 
-def mentions(symbols: frozenset[f.Symbol], k: Term, t: Term) -> Iterator[Term]:
+def instantiation_hints(symbols: frozenset[f.Symbol], k: Term, t: Term) -> Iterator[Term]:
     """Yield vacuous equations that lead Z3 to instantiate the algorithm's sets with the message k.t."""
     for symbol in sorted(symbols):
         if 1 in map(symbol.takes.count, (f.INT, f.GROUP)) and f.BOOL not in symbol.takes:
-            count = group_counters.AMOUNT_IN(k, clocks.OF_COPY.known(k), group_of(k, t))
+            count = group_counters.COUNT_IN(k, clocks.COPY_PAST.known(k), message_group(k, t))
             options = {
                 f.INT: (t, count) if f.GROUP in symbol.takes else (t,),
                 f.PROCESS: (k, ME),
-                f.GROUP: (group_of(k, t),),
+                f.GROUP: (message_group(k, t),),
             }
             for args in product(*(options[sort] for sort in symbol.takes)):
                 yield f.eq(f.fresh(symbol.sort), symbol(*args))
@@ -167,10 +167,10 @@ def mentions(symbols: frozenset[f.Symbol], k: Term, t: Term) -> Iterator[Term]:
 
 def at_step(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) -> Condition:
     """Build a condition about a step of a direct model."""
-    return Condition(action.name, action.place, assumed, goal, text)
+    return Condition(action.name, action.location, assumed, goal, text)
 
 
-def _after(action: Action, after: dict[str, clocks.Cut]) -> dict[f.Symbol, Term]:
+def _post_state(action: Action, after: dict[str, clocks.SymbolicPast]) -> dict[f.Symbol, Term]:
     """Define the state and its past after the step, and any copy sent with its past, in terms of the pre-state."""
-    pasts = clocks.becoming(STATE, after[action.name]) | clocks.becoming(CONTROL, clocks.OF_STATE)
+    pasts = clocks.define_past(STATE, after[action.name]) | clocks.define_past(CONTROL, clocks.STATE_PAST)
     return pasts | {cell.symbol: cell.value for cell in action.cells}

@@ -10,23 +10,23 @@ from contextlib import suppress
 from dataclasses import replace
 from itertools import permutations, product
 
-from precede.proofs.answering import signals_between_questions
+from precede.proofs.answering import defer_signals
 
 from ...calls import ModelCalls
-from ...question import Question
+from ...question import Problem
 from ..lifting import terms as f
 from ..lifting import values as v
-from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, STATE, TO, Algorithm
-from ..lifting.differences import Rebuilding, with_rebuilt_values
-from ..lifting.evaluation import World
-from ..lifting.protocol import Protocol, lift_protocol
+from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, STATE, TO, SymbolicAlgorithm
+from ..lifting.differences import DecodingModel, add_decoded_values
+from ..lifting.evaluation import Interpretation
+from ..lifting.protocol import SymbolicProtocol, translate_protocol
 from ..lifting.shape_types import has_groups
-from ..lifting.shapes import generic
+from ..lifting.shapes import arbitrary_value
 from ..lifting.terms import BOOL, INT, PROCESS, Term
-from ..lifting.values import Outside
-from .clocks import OF_STATE
-from .guesses import Fact
-from .meanings import slots
+from ..lifting.values import Unsupported
+from .clocks import STATE_PAST
+from .guesses import Conjunct
+from .meanings import find_slots
 from .network_samples import sample_protocol
 from .samples import Samples
 
@@ -35,67 +35,75 @@ NOTE = "control.rebuilt is what the receiver makes of control.sent; rebuilt_by[d
 LEMMA = "on a FIFO channel, the receiver rebuilds from the copies what the sender would rebuild from them"
 
 
-def extended(
-    question: Question, algorithm: Algorithm | Protocol, tick: Callable[[str], None]
-) -> tuple[Question, Protocol, Samples] | None:
+def extend_problem(
+    problem: Problem, algorithm: SymbolicAlgorithm | SymbolicProtocol, on_progress: Callable[[str], None]
+) -> tuple[Problem, SymbolicProtocol, Samples] | None:
     """Return the problem, encoding and samples for the model whose copies also carry the decoded values.
 
     Return None if the model decodes nothing.
     """
-    loaded, bounds, channel = question.calls.loaded, question.bounds, question.calls.channel_rule
+    loaded, bounds, channel = problem.calls.loaded, problem.bounds, problem.calls.channel_rule
     if not channel.startswith("fifo"):
         return None
-    with suppress(Outside):
-        with signals_between_questions():
-            plain = algorithm if isinstance(algorithm, Protocol) else lift_protocol(loaded.model, bounds.dests)
-            found = None if plain.loops else with_rebuilt_values(loaded.model, plain, bounds.dests, channel)
+    with suppress(Unsupported):
+        with defer_signals():
+            plain = (
+                algorithm if isinstance(algorithm, SymbolicProtocol) else translate_protocol(loaded.model, bounds.dests)
+            )
+            found = None if plain.loops else add_decoded_values(loaded.model, plain, bounds.dests, channel)
         if found and not has_groups(plain.state, plain.control):
             loaded = replace(loaded, model=found[0], labels=None, built_in=False)
-            samples = sample_protocol(loaded, found[1], bounds, tick)
-            return replace(question, calls=ModelCalls(loaded, bounds)), found[1], samples
+            samples = sample_protocol(loaded, found[1], bounds, on_progress)
+            return replace(problem, calls=ModelCalls(loaded, bounds)), found[1], samples
     return None
 
 
-def facts_and_fields(model: Rebuilding, protocol: Protocol, worlds: Sequence[World]) -> tuple[list[Fact], list[str]]:
+def find_candidates(
+    model: DecodingModel, protocol: SymbolicProtocol, interpretations: Sequence[Interpretation]
+) -> tuple[list[Conjunct], list[str]]:
     """Return the candidates that hold in the sampled states, and the paths of fields that need no others."""
-    (own, rebuilt), skipped = protocol.state.parts, [REBUILT, protocol.state.parts[0].named(OWN)[model.index][0]]
+    (own, rebuilt), skipped = protocol.state.parts, [REBUILT, protocol.state.parts[0].with_paths(OWN)[model.index][0]]
 
-    def is_true(fact: Fact) -> bool:
-        return all(world.value(fact.formula) for world in worlds)
+    def is_true(conjunct: Conjunct) -> bool:
+        return all(interpretation.evaluate(conjunct.formula) for interpretation in interpretations)
 
-    for path, shape in own.named(OWN):
+    for path, shape in own.with_paths(OWN):
         if shape == rebuilt:
             name = path.removeprefix(f"{OWN}.")
             text = f"{f'state[{name}]' if name.isdigit() else name}[d] is rebuilt_by[d]"
-            if is_true(twin := Fact(STATE, v.equal(generic(shape, path), generic(shape, REBUILT)), text)):
+            if is_true(
+                twin := Conjunct(STATE, v.equal(arbitrary_value(shape, path), arbitrary_value(shape, REBUILT)), text)
+            ):
                 read = {s.name for one in protocol.handler("receive").obligations for s in one.formula.symbols}
                 return [twin], [*skipped, path, *[SENT] * all(not name.startswith(SENT) for name in read)]
-    return list(filter(is_true, _candidates(protocol))), skipped
+    return list(filter(is_true, _generate_candidates(protocol))), skipped
 
 
-def _candidates(protocol: Protocol) -> Iterator[Fact]:
-    numbers = [x for x in slots(protocol.state, STATE, STATE) if x.symbol.sort == INT and x.present is f.TRUE]
+def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
+    numbers = [x for x in find_slots(protocol.state, STATE, STATE) if x.symbol.sort == INT and x.present is f.TRUE]
     own = [x for x in numbers if x.symbol.name.startswith(OWN)]
     for slot, copy in product(own, (x for x in numbers if x not in own)):
         axes = slot.symbol.axes
-        for goes in _carried(protocol, axes) if copy.symbol.takes[1:] == slot.symbol.takes else ():
+        for goes in _would_transmit(protocol, axes) if copy.symbol.takes[1:] == slot.symbol.takes else ():
             formula = f.forall([TO, *axes], f.or_(f.eq(TO, ME), goes, f.eq(slot.value, copy.symbol(TO, *axes))))
-            text = f"{copy.named(['e', *slot.letters])} is {slot.text}, unless the next copy to e would carry that item"
-            yield Fact(STATE, formula, text)
+            text = (
+                f"{copy.describe(['e', *slot.letters])} is {slot.text}, unless the next copy to e would carry that item"
+            )
+            yield Conjunct(STATE, formula, text)
     for slot, top in permutations(own, 2):  # the times of the last sends and changes lie in the past
         if top.symbol.takes in ((), (PROCESS,)):
             at = [ME] * len(top.symbol.takes)
-            text = f"{slot.text} is at most {top.named(['this process'] * len(at))}"
-            yield Fact(STATE, f.forall(slot.symbol.axes, f.le(slot.value, top.symbol(*at))), text)
+            text = f"{slot.text} is at most {top.describe(['this process'] * len(at))}"
+            yield Conjunct(STATE, f.forall(slot.symbol.axes, f.le(slot.value, top.symbol(*at))), text)
 
 
-def _carried(protocol: Protocol, axes: tuple[Term, ...]) -> Iterator[Term]:
+def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Iterator[Term]:
     """Yield formulas "a message sent now to TO alone would carry an entry that begins with these processes"."""
     for one in (x for move in protocol.handler("send").moves for x in move.transmissions):
         for cell in one.cells:
             is_sent = cell.symbol.name.startswith(SENT) and cell.symbol.sort == BOOL
             if is_sent and cell.symbol.axes[: len(axes)] == axes and one.to.op == "var":
                 has = f.exists(cell.symbol.axes[len(axes) :], cell.value)
-                has = f.substitute(has, {one.to: TO, NUMBER: f.shifted(OF_STATE.known(ME), 1)})
+                has = f.substitute(has, {one.to: TO, NUMBER: f.plus(STATE_PAST.known(ME), 1)})
                 if has.free.keys() <= {ME, TO, *axes}:
                     yield f.expand(has, {DEST: f.eq(DEST.axes[2], TO)})

@@ -8,98 +8,114 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
-from precede.proofs.answering import signals_between_questions
+from precede.proofs.answering import defer_signals
 
 from ...bounds import Bounds
 from ...loading import LoadedModel
-from ...question import Question
+from ...question import Problem
 from ...result import SendEvent
-from ..lifting.algorithm import defines
-from ..lifting.prompt import lift_prompt
-from ..lifting.protocol import SIGNAL, Protocol
+from ..lifting.algorithm import overrides
+from ..lifting.prompt import translate_prompt
+from ..lifting.protocol import SIGNAL, SymbolicProtocol
 from ..lifting.shape_types import has_groups
-from ..lifting.solver import valid
-from ..lifting.values import Outside
-from .approach import Approach
-from .guesses import Fact
-from .meanings import slots
-from .moment_conditions import TURNS, MomentConditions
-from .moment_guesses import MomentGuesses
-from .moment_samples import Counted, sample_moments
-from .network_samples import COMPARED, Observed, levels, random_events
+from ..lifting.solver import is_valid
+from ..lifting.values import Unsupported
+from .approach import Strategy
+from .guesses import Conjunct
+from .meanings import find_slots
+from .moment_conditions import ITERATION_STEPS, GhostConditions
+from .moment_guesses import GhostCandidateGenerator
+from .moment_samples import GhostObserver, sample_with_counters
+from .network_samples import COMPARED_RUNS, Observer, explore_levels, random_events
 from .samples import Samples, sized_bounds
-from .search import Search
+from .search import InvariantSearch
 
-RETURNS = "the model's recursion or `while` loop ends in every call"
+TERMINATION_HYPOTHESIS = "the model's recursion or `while` loop ends in every call"
 NOTES = {"packet": 'a "packet" is a copy or a signal; its past is that of its sender, with its own message'}
 
 
-class _Search(Search):
-    templates: MomentGuesses
+class _GhostSearch(InvariantSearch):
+    generator: GhostCandidateGenerator
 
-    def candidates(self) -> list[Fact]:
-        return [*self.templates.strongest({fact.formula for fact in self.lost}), *super().candidates()]
+    def candidates(self) -> list[Conjunct]:
+        return [
+            *self.generator.select_strongest({conjunct.formula for conjunct in self.dropped}),
+            *super().candidates(),
+        ]
 
 
-class MomentProof(Approach[Protocol]):
+class GhostCounterStrategy(Strategy[SymbolicProtocol]):
     """Samples runs, searches for an invariant, and checks it again, in the ghost-counter theory."""
 
-    def __init__(self, question: Question, conditions: MomentConditions, tick: Callable[[str], None]) -> None:
-        super().__init__(question, conditions.protocol, tick)
+    def __init__(self, problem: Problem, conditions: GhostConditions, on_progress: Callable[[str], None]) -> None:
+        super().__init__(problem, conditions.protocol, on_progress)
         self.conditions, self.notes = conditions, NOTES
-        self.lemmas = [RETURNS] * any(handler.name in TURNS for handler in self.lifted.handlers)
+        self.lemmas = [TERMINATION_HYPOTHESIS] * any(
+            handler.name in ITERATION_STEPS for handler in self.encoding.handlers
+        )
 
-    def is_local(self, fact: Fact) -> bool:
+    def is_local(self, conjunct: Conjunct) -> bool:
         """Return False: the causal pasts that `check` computes do not count signals."""
         return False
 
-    def samples(self) -> Samples:
+    def sample_runs(self) -> Samples:
         """Sample random runs. Raises Unsupported if the formulas disagree with the Python model."""
-        return sample_moments(self.loaded, self.conditions, self.bounds, self.tick)
+        return sample_with_counters(self.loaded, self.conditions, self.bounds, self.on_progress)
 
-    def search(self, samples: Samples, hints: Sequence[Fact], effort: int, deadline: float | None) -> Search:
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
         """Create the search among the templates that hold in the samples."""
-        guesses = MomentGuesses(self.conditions, samples.worlds, self.tick)
-        search = _Search(self.conditions, [], hints, self.tick, effort, deadline)
-        search.templates = guesses
+        generator = GhostCandidateGenerator(self.conditions, samples.interpretations, self.on_progress)
+        search = _GhostSearch(self.conditions, [], hints, self.on_progress, effort, deadline)
+        search.generator = generator
         return search
 
-    def judged(self, facts: Sequence[Fact], sends: int) -> Iterator[bool]:
+    def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Yield whether the conjuncts hold after a shortest run to each global state within `sends` sends."""
-        start = Counted(self.loaded, self.conditions, replace(self.bounds, sends=sends, sends_per_process=None))
-        for one in (one for level in levels(start, self.tick) for one in level):
-            self.tick("judging the invariant")
-            worlds = one.samples(one.run.processes, one.transmitted)  # older packets were checked when they left
-            yield all(world.value(fact.formula) for holder, world in worlds for fact in facts if fact.holder == holder)
+        start = GhostObserver(self.loaded, self.conditions, replace(self.bounds, sends=sends, sends_per_process=None))
+        for one in (one for level in explore_levels(start, self.on_progress) for one in level):
+            self.on_progress("judging the invariant")
+            interpretations = one.interpret_all(
+                one.run.processes, one.transmitted
+            )  # older packets were checked when they left
+            yield all(
+                interpretation.evaluate(conjunct.formula)
+                for holder, interpretation in interpretations
+                for conjunct in conjuncts
+                if conjunct.holder == holder
+            )
 
 
-def moment_proof(question: Question, tick: Callable[[str], None]) -> MomentProof | Outside | None:
+def create_ghost_strategy(
+    problem: Problem, on_progress: Callable[[str], None]
+) -> GhostCounterStrategy | Unsupported | None:
     """Return the strategy; None if it does not apply or adds nothing; an Unsupported if translation fails."""
-    loaded, model, bounds = question.calls.loaded, question.calls.model, question.bounds
-    if model.direct or defines(model, "joint") or bounds.channel == "rendezvous" or not defines(model, SIGNAL):
+    loaded, model, bounds = problem.calls.loaded, problem.calls.model, problem.bounds
+    if model.direct or overrides(model, "joint") or bounds.channel == "rendezvous" or not overrides(model, SIGNAL):
         return None
     if not _seems_prompt(loaded, bounds):
         return None
-    with signals_between_questions():
+    with defer_signals():
         try:
-            protocol = lift_prompt(model, bounds.dests)
-        except Outside as error:
+            protocol = translate_prompt(model, bounds.dests)
+        except Unsupported as error:
             return error
         if protocol.relays or has_groups(protocol.state, protocol.control, *protocol.signals):
             return None
-        conditions = MomentConditions(protocol, bounds)
-        carried = [slot.symbol for shape in protocol.signals for slot in slots(shape, SIGNAL, SIGNAL)]
-        waits = any(handler.name == SIGNAL and not valid(handler.enabled) for handler in protocol.handlers)
-    proof = MomentProof(question, conditions, tick)
+        conditions = GhostConditions(protocol, bounds)
+        carried = [slot.symbol for shape in protocol.signals for slot in find_slots(shape, SIGNAL, SIGNAL)]
+        waits = any(handler.name == SIGNAL and not is_valid(handler.enabled) for handler in protocol.handlers)
+    proof = GhostCounterStrategy(problem, conditions, on_progress)
     return proof if proof.lemmas or any(symbol.takes or waits or conditions.token for symbol in carried) else None
 
 
 def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
     """Test on a few random runs whether all copies leave in their send and are delivered on receipt."""
-    for seed, larger in enumerate(sized_bounds(bounds, COMPARED[:4])):
-        observed = Observed(loaded, Protocol(), larger)
-        for event in random_events(observed, seed):
-            taken = observed.run.take(event)
+    for seed, larger in enumerate(sized_bounds(bounds, COMPARED_RUNS[:4])):
+        observer = Observer(loaded, SymbolicProtocol(), larger)
+        for event in random_events(observer, seed):
+            taken = observer.run.take(event)
             dests = sorted(event.dests) if isinstance(event, SendEvent) else []
             delivered = (taken.message,) if taken.taken and taken.message else ()
             if ([one.packet.to for one in taken.transmitted if one.sent], taken.delivered) != (dests, delivered):

@@ -13,42 +13,45 @@ from dataclasses import dataclass
 from ..lifting import terms as f
 from ..lifting import values as v
 from ..lifting.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
-from ..lifting.protocol import FROM, SIGNAL, Handler, Move, Protocol
+from ..lifting.protocol import FROM, SIGNAL, Handler, Move, SymbolicProtocol
 from ..lifting.shapes import Entries
 from ..lifting.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
-from .clocks import CLOCK, OF_COPY, OF_STATE, d, k, larger, q, symbols_of, t, within
+from .clocks import CLOCK, COPY_PAST, STATE_PAST, d, k, maximum, past_symbols, q, t, within
 
-COPY = (PROCESS, INT, PROCESS)
+COPY_SORTS = (PROCESS, INT, PROCESS)
 KNOWN = Symbol("known", (PROCESS, PROCESS), INT)
 """known(q, k): how many messages of k are in the causal past of process q."""
-LEFT, ARRIVED = Symbol("transmitted", COPY, BOOL), Symbol("arrived", COPY, BOOL)
+TRANSMITTED, ARRIVED = Symbol("transmitted", COPY_SORTS, BOOL), Symbol("arrived", COPY_SORTS, BOOL)
 """Whether the copy of k.t to d has left its sender, and whether `receive` has taken it."""
-BY = Symbol("transmitter", COPY, PROCESS)
+TRANSMITTER = Symbol("transmitter", COPY_SORTS, PROCESS)
 """The process that transmits a copy, where messages are relayed."""
-OLDER = Symbol("older", (PROCESS, INT, *COPY), BOOL)
+OLDER = Symbol("older", (PROCESS, INT, *COPY_SORTS), BOOL)
 """older(k, t, q, u, d): both messages have left for d, and k.t did so before q.u."""
 THIS = (SENDER, NUMBER, ME)
 """The copy that ME receives, or whose message it delivers."""
-MORE = f.variable("more", BOOL)
+SEVERAL_REMAIN = f.variable("more", BOOL)
 """Whether two or more equal signals stay in transit when ME takes one."""
 
 
-def of_all(symbol: Symbol) -> Symbol:
+def global_symbol(symbol: Symbol) -> Symbol:
     """Extend a function of one state to all processes, or a function of one copy to all copies of the run."""
-    more = (PROCESS,) if symbol.name.startswith(STATE) else COPY
+    more = (PROCESS,) if symbol.name.startswith(STATE) else COPY_SORTS
     return Symbol(f"all {symbol.name}", more + symbol.takes, symbol.sort)
 
 
-def in_system(term: Term) -> Term:
+def to_global(term: Term) -> Term:
     """Rewrite a term about the state of ME and about THIS copy with the functions of the global state."""
-    found = {symbols_of(STATE)[0]: KNOWN(ME, KNOWN.axes[0]), symbols_of(CONTROL)[0]: CLOCK(*THIS[:2], KNOWN.axes[0])}
+    found = {
+        past_symbols(STATE)[0]: KNOWN(ME, KNOWN.axes[0]),
+        past_symbols(CONTROL)[0]: CLOCK(*THIS[:2], KNOWN.axes[0]),
+    }
     for symbol in term.symbols:
         if at := {STATE: (ME,), CONTROL: THIS}.get(symbol.name.partition(".")[0]):
-            found[symbol] = of_all(symbol)(*at, *symbol.axes)
+            found[symbol] = global_symbol(symbol)(*at, *symbol.axes)
     return f.expand(term, found)
 
 
-def signals(protocol: Protocol, kind: int) -> tuple[Symbol, Symbol]:
+def signal_symbols(protocol: SymbolicProtocol, kind: int) -> tuple[Symbol, Symbol]:
     """Return the predicates "one" and "several signals of this kind are in transit", by sender, receiver and numbers.
 
     The vectors and sets in a signal are not tracked: the proof treats them as arbitrary.
@@ -72,35 +75,40 @@ def held(k: Term, t: Term, d: Term) -> Term:
     return and_(ARRIVED(k, t, d), DEST(k, t, d), not_(delivered(k, t, d)))
 
 
-IN_TRANSIT, HELD = and_(LEFT(*THIS), not_(ARRIVED(*THIS))), held(*THIS)
-DUE = forall([k, t], implies(and_(DEST(k, t, ME), le(t, OF_COPY.known(k))), le(t, OF_STATE.known(k))))
+IN_TRANSIT, HELD = and_(TRANSMITTED(*THIS), not_(ARRIVED(*THIS))), held(*THIS)
+DELIVERABLE = forall([k, t], implies(and_(DEST(k, t, ME), le(t, COPY_PAST.known(k))), le(t, STATE_PAST.known(k))))
 """Causal order allows ME to deliver the copy. Unlike the base theory's formula, it quantifies over messages."""
-_BASICS = {
+_BASIC_INVARIANTS = {
     "a process knows only messages that are sent": forall(
         [q, k], and_(le(f.ZERO, KNOWN(q, k)), le(KNOWN(q, k), KNOWN(k, k)))),
     "a sender still knows the past of its message": forall([k, t, q], implies(within(t, KNOWN(k, k)), and_(
         le(f.ZERO, CLOCK(k, t, q)), le(CLOCK(k, t, q), KNOWN(k, q)),
-        implies(eq(q, k), eq(CLOCK(k, t, q), f.shifted(t, -1)))))),
-    "a copy that has arrived was transmitted": forall([k, t, d], implies(ARRIVED(k, t, d), LEFT(k, t, d))),
+        implies(eq(q, k), eq(CLOCK(k, t, q), f.plus(t, -1)))))),
+    "a copy that has arrived was transmitted": forall([k, t, d], implies(ARRIVED(k, t, d), TRANSMITTED(k, t, d))),
     "a delivered message has arrived": forall([k, t, d], implies(delivered(k, t, d), ARRIVED(k, t, d))),
 }  # fmt: skip
 
 
-def basics(protocol: Protocol) -> dict[str, Term]:
+def basic_invariants(protocol: SymbolicProtocol) -> dict[str, Term]:
     """Return the invariants that every condition may assume. Every proof shows that each step preserves them."""
     is_sent = within(t, KNOWN(k, k)) if protocol.relays else sent(k, t, d)
-    return {"a transmitted message is sent": forall([k, t, d], implies(LEFT(k, t, d), is_sent)), **_BASICS}
+    return {
+        "a transmitted message is sent": forall([k, t, d], implies(TRANSMITTED(k, t, d), is_sent)),
+        **_BASIC_INVARIANTS,
+    }
 
 
-def called(protocol: Protocol, handler: Handler) -> tuple[Term, ...]:
+def called(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term, ...]:
     """Return the formulas that hold whenever the handler's method is called."""
     heads = tuple(choice.formula for choice in handler.choices)
     if handler.kind is not None:
-        return (*heads, signals(protocol, handler.kind)[0](*taken_signal(protocol, handler.kind)))
-    return (*heads, IN_TRANSIT, *[eq(FROM, BY(*THIS))] * protocol.relays) if handler.name == "receive" else heads
+        return (*heads, signal_symbols(protocol, handler.kind)[0](*received_signal_key(protocol, handler.kind)))
+    return (
+        (*heads, IN_TRANSIT, *[eq(FROM, TRANSMITTER(*THIS))] * protocol.relays) if handler.name == "receive" else heads
+    )
 
 
-def taken_signal(protocol: Protocol, kind: int) -> tuple[Term, ...]:
+def received_signal_key(protocol: SymbolicProtocol, kind: int) -> tuple[Term, ...]:
     """Return the sender, the receiver and the numbers of the signal that ME receives."""
     sends = (x for handler in protocol.handlers for move in handler.moves for x in move.transmissions if x.kind == kind)
     return FROM, ME, *(cell.symbol() for cell in next(sends).cells if not cell.symbol.takes)
@@ -115,63 +123,68 @@ class Transition:
     case: Term
     delivers: bool
 
-    def after(self, protocol: Protocol) -> dict[Symbol, Term]:
+    def post_state(self, protocol: SymbolicProtocol) -> dict[Symbol, Term]:
         """Define the global functions after the step in terms of those before it."""
         name, found = self.handler.name, dict[Symbol, Term]()
         for cell in self.move.cells:
-            whole = of_all(cell.symbol)
+            whole = global_symbol(cell.symbol)
             p, axes = whole.axes[0], dict(zip(cell.symbol.axes, whole.axes[1:], strict=True))
             if name == "start":
                 found[whole] = f.substitute(cell.value, axes | {ME: p})
             elif cell.value is not cell.symbol(*cell.symbol.axes):
                 found[whole] = ite(eq(p, ME), f.substitute(cell.value, axes), whole(*whole.axes))
         for kind in range(len(protocol.signals)):
-            found |= self._signals(protocol, kind)
+            found |= self._update_signals(protocol, kind)
         if name == "start":
-            return found | {KNOWN: f.ZERO, LEFT: f.FALSE, ARRIVED: f.FALSE, OLDER: f.FALSE}
-        (p, s), old, copy = KNOWN.axes, KNOWN(*KNOWN.axes), LEFT.axes
+            return found | {KNOWN: f.ZERO, TRANSMITTED: f.FALSE, ARRIVED: f.FALSE, OLDER: f.FALSE}
+        (p, s), old, copy = KNOWN.axes, KNOWN(*KNOWN.axes), TRANSMITTED.axes
         if name == "send":
-            found[KNOWN] = ite(f.same((p, s), (ME, ME)), NUMBER, old)
+            found[KNOWN] = ite(f.all_equal((p, s), (ME, ME)), NUMBER, old)
         elif self.delivers:
-            found[KNOWN] = ite(eq(p, ME), larger(old, ite(eq(s, SENDER), NUMBER, OF_COPY.known(s))), old)
+            found[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(s, SENDER), NUMBER, COPY_PAST.known(s))), old)
         if name == "receive":
-            found[ARRIVED] = or_(ARRIVED(*copy), f.same(copy, THIS))
+            found[ARRIVED] = or_(ARRIVED(*copy), f.all_equal(copy, THIS))
         both = OLDER.axes
-        found[OLDER] = or_(OLDER(*both), and_(LEFT(*both[:2], both[4]), self._transmits(both[2:])), in_order(self.move))
-        return found | {LEFT: or_(LEFT(*copy), self._transmits(copy))}
+        found[OLDER] = or_(
+            OLDER(*both), and_(TRANSMITTED(*both[:2], both[4]), self._transmits(both[2:])), in_order(self.move)
+        )
+        return found | {TRANSMITTED: or_(TRANSMITTED(*copy), self._transmits(copy))}
 
     def _transmits(self, copy: tuple[Term, ...]) -> Term:
-        return or_(*(exists(b.bound, b.test) for b in transmitted(self.move, None, copy)))
+        return or_(*(exists(b.bound, b.test) for b in find_transmissions(self.move, None, copy)))
 
-    def _signals(self, protocol: Protocol, kind: int) -> dict[Symbol, Term]:
-        symbols = signals(protocol, kind)
+    def _update_signals(self, protocol: SymbolicProtocol, kind: int) -> dict[Symbol, Term]:
+        symbols = signal_symbols(protocol, kind)
         if self.handler.name == "start":
             return dict.fromkeys(symbols, f.FALSE)
         key = symbols[0].axes
         one, several = (symbol(*key) for symbol in symbols)
         if (self.handler.name, self.handler.kind) == (SIGNAL, kind):
-            taken = f.same(key, taken_signal(protocol, kind))
-            one, several = and_(one, implies(taken, several)), and_(several, implies(taken, MORE))
-        new = transmitted(self.move, kind, key)
+            taken = f.all_equal(key, received_signal_key(protocol, kind))
+            one, several = and_(one, implies(taken, several)), and_(several, implies(taken, SEVERAL_REMAIN))
+        new = find_transmissions(self.move, kind, key)
         comes = or_(*(exists(b.bound, b.test) for b in new))
-        return {symbols[0]: or_(one, comes), symbols[1]: or_(several, and_(one, comes), v.several(new))}
+        return {symbols[0]: or_(one, comes), symbols[1]: or_(several, and_(one, comes), v.has_several(new))}
 
     @property
-    def carried(self) -> Iterator[tuple[Symbol, Term]]:
+    def copy_constraints(self) -> Iterator[tuple[Symbol, Term]]:
         """Formulas that record the transmitter and the scalars of this step's copies in the global functions."""
         for one in (one for one in self.move.transmissions if one.kind is None):
-            for symbol, value in [(BY, ME), *((of_all(c.symbol), c.value) for c in one.cells if not c.symbol.takes)]:
+            for symbol, value in [
+                (TRANSMITTER, ME),
+                *((global_symbol(c.symbol), c.value) for c in one.cells if not c.symbol.takes),
+            ]:
                 has = eq(symbol(one.origin, one.number, one.to), value)
                 yield symbol, forall(one.branch.bound, implies(one.branch.test, has))
 
 
-def transmitted(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[v.Branch]:
+def find_transmissions(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[v.Branch]:
     """Return the ways in which a move transmits the signal with this kind and key, or this copy if `kind` is None."""
     found = []
     for one in (one for one in move.transmissions if one.kind == kind):
         own = (one.number, one.to) if kind is None else (one.to, *(c.value for c in one.cells if not c.symbol.takes))
         found.append(
-            one.branch._replace(test=and_(one.branch.test, f.same((one.origin, *own), key)), item=None).opened()
+            one.branch._replace(test=and_(one.branch.test, f.all_equal((one.origin, *own), key)), item=None).freshen()
         )
     return found
 
@@ -179,7 +192,7 @@ def transmitted(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[v.B
 def in_order(move: Move) -> Term:
     """Return the formula "the move transmits both copies named by the axes of OLDER, provably in that order"."""
     *first, q, u, d = OLDER.axes
-    firsts, seconds = transmitted(move, None, (*first, d)), transmitted(move, None, (q, u, d))
+    firsts, seconds = find_transmissions(move, None, (*first, d)), find_transmissions(move, None, (q, u, d))
     return or_(*(
         exists(a.bound + b.bound, and_(a.test, b.test, order))
         for i, a in enumerate(firsts if v.is_ordered(move.packets) else ())
@@ -190,7 +203,7 @@ def in_order(move: Move) -> Term:
 
 def delivers_this(move: Move) -> Term:
     """Return the formula "the move delivers the message of THIS copy"."""
-    return or_(*(exists(b.bound, and_(b.test, f.same(b.item.items, THIS[:2]))) for b in move.deliveries))
+    return or_(*(exists(b.bound, and_(b.test, f.all_equal(b.item.items, THIS[:2]))) for b in move.deliveries))
 
 
 def delivers_any(move: Move) -> Term:
@@ -198,7 +211,7 @@ def delivers_any(move: Move) -> Term:
     return or_(*(exists(b.bound, b.test) for b in move.deliveries))
 
 
-def transitions(protocol: Protocol) -> Iterator[Transition]:
+def find_transitions(protocol: SymbolicProtocol) -> Iterator[Transition]:
     """Yield transitions that cover all steps, provided that `receive` delivers only its packet's message."""
     for handler in protocol.handlers:
         for move in handler.moves:

@@ -25,93 +25,105 @@ from ...result import Event, InternalEvent, ReceiveEvent, SendEvent
 from ...run import Run, StepTaken, Transit
 from ..lifting import terms as f
 from ..lifting.algorithm import CONTROL, DEST, STATE
-from ..lifting.arrays import Situations
-from ..lifting.concrete import fits, integers_of, key_of, tabulate
-from ..lifting.evaluation import Tables, World
-from ..lifting.protocol import FROM, ONE_DELIVERY, OWN_COPIES, SIGNAL, Handler, Protocol
+from ..lifting.arrays import InterpretationBatch
+from ..lifting.concrete import entry_key, has_shape, integers_in, tabulate
+from ..lifting.evaluation import Interpretation, Tables
+from ..lifting.protocol import FROM, ONE_DELIVERY, OWN_COPIES, SIGNAL, Handler, SymbolicProtocol
 from ..lifting.shapes import Entries
-from ..lifting.statements import ONE_TURN
+from ..lifting.statements import ONE_ITERATION
 from ..lifting.terms import INT, PROCESS
-from ..lifting.values import Outside
+from ..lifting.values import Unsupported
 from . import network
-from .clocks import AMOUNT, CLOCK
-from .formula_steps import Result, choose_heads, may_transmit, steps_of
-from .network_conditions import HAS_ARRIVED, OF_PACKET, ONCE
-from .samples import Samples, counts, differing, numbers_in, sized_bounds, world_of
+from .clocks import CLOCK, COUNT_TO
+from .formula_steps import StepEffect, allows_packet_order, bind_queue_heads, evaluate_steps
+from .network_conditions import DELIVERS_ARRIVED, DELIVERS_OWN_PACKET, TRANSMITTED_ONCE
+from .samples import Samples, build_interpretation, collect_integers, count_by_sender, mismatch_error, sized_bounds
 
-COMPARED = ((2, 6), (3, 7), (4, 7), (3, 8), (5, 4), (6, 2))
-RUNS = (*COMPARED, *((3, 9), (4, 10), (4, 8)) * 14)
+COMPARED_RUNS = ((2, 6), (3, 7), (4, 7), (3, 8), (5, 4), (6, 2))
+RUNS = (*COMPARED_RUNS, *((3, 9), (4, 10), (4, 8)) * 14)
 """The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
-MOST_STEPS = 150
+MAX_STEPS = 150
 ONE_BY_ONE = "let each step of `internal` handle one message, or use `precede check`"
-INSTEAD = dict.fromkeys((ONE_DELIVERY, OF_PACKET, ONE_TURN), ONE_BY_ONE)
+ADVICE = dict.fromkeys((ONE_DELIVERY, DELIVERS_OWN_PACKET, ONE_ITERATION), ONE_BY_ONE)
 
 
-class _Overtaking(Run):
+class _OvertakingRun(Run):
     """A run in which FIFO channels order only copies, not signals. A proof assumes no more than that."""
 
-    def _ahead_on_channel(self, transit: Transit) -> Transit | None:
+    def _blocking_packet(self, transit: Transit) -> Transit | None:
         copies = [one for one in self.on_channel(*transit.packet[:2]) if one.sent and one.number < transit.number]
         return next((x for x in copies if transit.sent and (self.bounds.channel != "fifo" or self.offers(x))), None)
 
 
-class Observed:
+class Observer:
     """A run with the concrete tables of the network theory. `history` has the entries that never change again."""
 
     between: tuple[Tables, ...] = ()
     """The intermediate global states of the latest step, if a subclass splits it into parts."""
 
-    def __init__(self, loaded: LoadedModel, protocol: Protocol, bounds: Bounds, kind: type[Run] = Run) -> None:
-        self.meets = bounds.channel == "rendezvous"
+    def __init__(
+        self, loaded: LoadedModel, protocol: SymbolicProtocol, bounds: Bounds, run_type: type[Run] = Run
+    ) -> None:
+        self.is_rendezvous = bounds.channel == "rendezvous"
         """A rendezvous is taken in parts: first the send, then all receipts."""
-        bounds = replace(bounds, channel="unordered") if self.meets else bounds
-        self.run, self.protocol, self.history = kind(ModelCalls(loaded, bounds), bounds), protocol, Tables()
+        bounds = replace(bounds, channel="unordered") if self.is_rendezvous else bounds
+        self.run, self.protocol, self.history = run_type(ModelCalls(loaded, bounds), bounds), protocol, Tables()
 
-    def copied(self) -> Self:
+    def fork(self) -> Self:
         """Return a copy of this state that can be continued independently."""
         other = copy(self)
         other.run = self.run.branch()
         return other
 
-    def is_meeting(self) -> bool:
+    def is_in_rendezvous(self) -> bool:
         """Return whether a rendezvous is under way, so that no process may send."""
-        return self.meets and any(transit.sent for transit in self.run.in_transit.values())
+        return self.is_rendezvous and any(transit.sent for transit in self.run.in_transit.values())
 
     def take(self, event: Event) -> StepTaken:
         """Take a step. Raises Unsupported if the network theory does not describe it."""
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
         p, old, new = event.process, self.history, defaultdict[f.Symbol, Any](dict)
-        known, taken = counts(self.run.pasts[p]), self.run.take(event)
-        handler = self.handler(event, taken.taken)
+        known, taken = count_by_sender(self.run.pasts[p]), self.run.take(event)
+        handler = self.find_handler(event, taken.taken)
         if handler.name == "send":
             assert taken.message
             for d, (_, t, dests) in product(self.run.processes, [taken.message]):
                 new[DEST][p, t, d], new[CLOCK][p, t, d] = d in dests, known.get((d,), 0)
-                new[AMOUNT][p, t, d] = old.get(AMOUNT, {}).get((p, t - 1, d), 0) + (d in dests)
+                new[COUNT_TO][p, t, d] = old.get(COUNT_TO, {}).get((p, t - 1, d), 0) + (d in dests)
         elif taken.message:
             new[network.ARRIVED][*taken.message[:2], p] = True
-        _require(len(taken.delivered) < 2, ONE_DELIVERY, handler.place)
+        _require(len(taken.delivered) < 2, ONE_DELIVERY, handler.location)
         for message in taken.delivered:
-            _require(taken.message in (None, message), OF_PACKET, handler.place)
+            _require(taken.message in (None, message), DELIVERS_OWN_PACKET, handler.location)
             _require(
-                bool(taken.message) or (*message[:2], p) in old.get(network.ARRIVED, ()), HAS_ARRIVED, handler.place
+                bool(taken.message) or (*message[:2], p) in old.get(network.ARRIVED, ()),
+                DELIVERS_ARRIVED,
+                handler.location,
             )
         for packet in (one.packet for one in taken.transmitted if isinstance(one.packet, Packet)):
             at = (*packet.message[:2], packet.to)
             is_relayed = self.protocol.relays and (at[0] == p or packet.message == taken.message)
-            _require(is_relayed or (at[0] == p and packet.to in packet.message.dests), OWN_COPIES, handler.place)
-            _require(at not in old.get(network.LEFT, ()) and at not in new[network.LEFT], ONCE, handler.place)
-            new[network.LEFT][at], new[network.BY][at] = True, p
+            _require(is_relayed or (at[0] == p and packet.to in packet.message.dests), OWN_COPIES, handler.location)
+            _require(
+                at not in old.get(network.TRANSMITTED, ()) and at not in new[network.TRANSMITTED],
+                TRANSMITTED_ONCE,
+                handler.location,
+            )
+            new[network.TRANSMITTED][at], new[network.TRANSMITTER][at] = True, p
             if self.run.bounds.channel.startswith("fifo"):
-                earlier = [*old.get(network.LEFT, {}), *new[network.LEFT]][:-1]
+                earlier = [*old.get(network.TRANSMITTED, {}), *new[network.TRANSMITTED]][:-1]
                 new[network.OLDER] |= {(k, t, *at): True for k, t, d in earlier if d == packet.to}
             tabulate(
-                self.protocol.control, packet.control, f"all {CONTROL}", new, tuple(zip(at, network.COPY, strict=True))
+                self.protocol.control,
+                packet.control,
+                f"all {CONTROL}",
+                new,
+                tuple(zip(at, network.COPY_SORTS, strict=True)),
             )
         self.history = old | {symbol: old.get(symbol, {}) | table for symbol, table in new.items()}
         return taken
 
-    def handler(self, event: Event | None, transit: Transit | None) -> Handler:
+    def find_handler(self, event: Event | None, transit: Transit | None) -> Handler:
         """Return the handler that receives this packet, or else that of a send or an internal step."""
         if transit is None or transit.sent:
             return self.protocol.handler(
@@ -120,27 +132,27 @@ class Observed:
         kinds = [
             kind
             for kind, shape in enumerate(self.protocol.signals)
-            if fits(shape, transit.packet.control, self.run.bounds.processes)
+            if has_shape(shape, transit.packet.control, self.run.bounds.processes)
         ]
-        _require(len(kinds) == 1, "different kinds of signals differ in a text", self.protocol.handlers[-2].place)
+        _require(len(kinds) == 1, "different kinds of signals differ in a text", self.protocol.handlers[-2].location)
         return self.protocol.handler(SIGNAL, kinds[0])
 
-    def tables(self) -> Tables:
+    def tabulate_state(self) -> Tables:
         """Return the tables of the global functions in the current state."""
         run, found = self.run, dict(self.history)
-        found[f.FIRST.data] = {(): 1}
-        found[network.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in counts(past).items()}
+        found[f.FIRST_PROCESS.data] = {(): 1}
+        found[network.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in count_by_sender(past).items()}
         for p, state in run.states.items():
             tabulate(self.protocol.state, state, f"all {STATE}", found, ((p, PROCESS),))
         for transit in run.in_transit.values():
-            if (kind := self.handler(None, transit).kind) is not None:
-                numbers = key_of(Entries(set, self.protocol.signals[kind]), transit.packet.control)
-                one, several = (found.setdefault(symbol, {}) for symbol in network.signals(self.protocol, kind))
+            if (kind := self.find_handler(None, transit).kind) is not None:
+                numbers = entry_key(Entries(set, self.protocol.signals[kind]), transit.packet.control)
+                one, several = (found.setdefault(symbol, {}) for symbol in network.signal_symbols(self.protocol, kind))
                 key = (*transit.packet[:2], *(x for x, _ in numbers))
                 (several if key in one else one)[key] = True
         return found
 
-    def world(self, p: int, about: Transit | Message | None, results: Any = ()) -> World:
+    def interpret_call(self, p: int, about: Transit | Message | None, results: Any = ()) -> Interpretation:
         """Build the interpretation of one call at process p; `about` is the offered packet or the message to send.
 
         Quantifiers also range over the numbers in `results`.
@@ -150,96 +162,100 @@ class Observed:
         if isinstance(about, Transit) and isinstance(about.packet, Packet) and about.sent:
             offered = about.packet, about.sent.past
         elif isinstance(about, Transit):
-            tabulate(self.protocol.signals[self.handler(None, about).kind or 0], about.packet.control, SIGNAL, more)
+            tabulate(
+                self.protocol.signals[self.find_handler(None, about).kind or 0], about.packet.control, SIGNAL, more
+            )
         local = p, run.states[p], run.pasts[p]
-        world = world_of(self.protocol, len(run.processes), local, offered, sent)
-        world.tables |= more | {DEST: self.history.get(DEST, {}) | world.tables[DEST]}
-        world.domains[INT] = sorted({*world.domains[INT], *numbers_in(world.tables), *integers_of(results)})
-        world.variables |= {FROM: about.packet.sender} if isinstance(about, Transit) else {}
-        return world
+        interpretation = build_interpretation(self.protocol, len(run.processes), local, offered, sent)
+        interpretation.tables |= more | {DEST: self.history.get(DEST, {}) | interpretation.tables[DEST]}
+        interpretation.domains[INT] = sorted(
+            {*interpretation.domains[INT], *collect_integers(interpretation.tables), *integers_in(results)}
+        )
+        interpretation.variables |= {FROM: about.packet.sender} if isinstance(about, Transit) else {}
+        return interpretation
 
-    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[Result], samples: Samples) -> bool:
+    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[StepEffect], samples: Samples) -> bool:
         """Return whether the formulas of a call give exactly the steps that Python gave."""
-        return steps_of(self.protocol, handler, self.world(p, about, tuple(wanted)), samples) == wanted
+        return evaluate_steps(self.protocol, handler, self.interpret_call(p, about, tuple(wanted)), samples) == wanted
 
 
-AnyObserved = TypeVar("AnyObserved", bound=Observed)
+AnyObserver = TypeVar("AnyObserver", bound=Observer)
 
 
-def _require(holds: bool, text: str, place: tuple[str, int]) -> None:
+def _require(holds: bool, text: str, location: tuple[str, int]) -> None:
     if not holds:
-        raise Outside(f"it is not always so that {text}", INSTEAD.get(text, "use `precede check`")).at(place)
+        raise Unsupported(f"it is not always so that {text}", ADVICE.get(text, "use `precede check`")).at(location)
 
 
-def situations(processes: int, states: Sequence[Tables]) -> Situations:
+def batch_states(processes: int, states: Sequence[Tables]) -> InterpretationBatch:
     """Batch global states for evaluation. Quantifiers range over all numbers in keys, and one more at each end."""
     tables = {id(table): (symbol, table) for state in states for symbol, table in state.items()}.values()
     keys = {0} | {at[i] for s, table in tables for i, sort in enumerate(s.takes) if sort == INT for at in table}
-    return Situations(processes, [min(keys) - 1, *sorted(keys), max(keys) + 1], states)
+    return InterpretationBatch(processes, [min(keys) - 1, *sorted(keys), max(keys) + 1], states)
 
 
-def every_state(start: Observed, tick: Callable[[str], None]) -> Iterator[Situations]:
+def explore_batches(start: Observer, on_progress: Callable[[str], None]) -> Iterator[InterpretationBatch]:
     """Yield all global states within the bound, one batch per breadth-first level."""
-    for level in levels(start, tick):
-        yield situations(start.run.bounds.processes, [one.tables() for one in level])
+    for level in explore_levels(start, on_progress):
+        yield batch_states(start.run.bounds.processes, [one.tabulate_state() for one in level])
 
 
-def levels(start: AnyObserved, tick: Callable[[str], None]) -> Iterator[list[AnyObserved]]:
+def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> Iterator[list[AnyObserver]]:
     """Yield a shortest run to each global state within the bound, one list per breadth-first level."""
     level, seen = [start], {start.run.global_state()}
     while level:
         yield level
         before, level = level, []
         for one in before:
-            tick(f"judging the invariant: {len(seen):,} global states")
+            on_progress(f"judging the invariant: {len(seen):,} global states")
             for event in one.run.enabled():
-                if not (isinstance(event, SendEvent) and one.is_meeting()):
-                    (other := one.copied()).take(event)
+                if not (isinstance(event, SendEvent) and one.is_in_rendezvous()):
+                    (other := one.fork()).take(event)
                     if (state := other.run.global_state()) not in seen:
                         seen.add(state)
                         level.append(other)
 
 
-def random_events(observed: Observed, seed: int) -> Iterator[SendEvent | ReceiveEvent | InternalEvent]:
+def random_events(observer: Observer, seed: int) -> Iterator[SendEvent | ReceiveEvent | InternalEvent]:
     """Yield the events of a random run, for the caller to take. Some channels and kinds of steps are made slow."""
-    run, chance, last = observed.run, Random(seed), 0
-    speed = defaultdict[Any, float](lambda: chance.choice((0.05, 1, 1, 3)))
-    haste, narrowness = chance.choice((0.3, 1, 3)), chance.choice((0, 2))
+    run, rng, last = observer.run, Random(seed), 0
+    speed = defaultdict[Any, float](lambda: rng.choice((0.05, 1, 1, 3)))
+    send_weight, unicast_bias = rng.choice((0.3, 1, 3)), rng.choice((0, 2))
     sends = [SendEvent(p, dests) for p in run.processes for dests in run.bounds.destination_sets(p)]
-    for _ in range(MOST_STEPS):
+    for _ in range(MAX_STEPS):
         others: list[Any] = [*run.enabled_receives(), *run.enabled_internals()]
         weights = [speed[e.process, getattr(e, "sender", 0), not getattr(e, "message", None)] for e in others]
-        if sum(local.sent for local in run.locals.values()) < run.bounds.sends and not observed.is_meeting():
-            liked = [len(e.dests) ** -narrowness * (4 if e.process == last else 1) for e in sends]
-            for one in chance.choices(sends, liked, k=12):
+        if sum(local.sent for local in run.locals.values()) < run.bounds.sends and not observer.is_in_rendezvous():
+            send_weights = [len(e.dests) ** -unicast_bias * (4 if e.process == last else 1) for e in sends]
+            for one in rng.choices(sends, send_weights, k=12):
                 if ways := run.ways_to_send(one.process, one.dests):
                     others, weights = (
-                        [*others, SendEvent(one.process, one.dests, chance.randrange(ways))],
-                        [*weights, haste],
+                        [*others, SendEvent(one.process, one.dests, rng.randrange(ways))],
+                        [*weights, send_weight],
                     )
                     break
         if not others:
             return
-        yield (event := chance.choices(others, weights)[0])
+        yield (event := rng.choices(others, weights)[0])
         last = event.process
 
 
 def checked_steps(
-    observed: Observed, seed: int, samples: Samples, tick: Callable[[str], None]
-) -> Iterator[tuple[Observed, StepTaken, int]]:
+    observed: Observer, seed: int, samples: Samples, tick: Callable[[str], None]
+) -> Iterator[tuple[Observer, StepTaken, int]]:
     """Take a random run, and yield for each step the state before it, the step and its process.
 
     The calls of the first runs (COMPARED) are compared with the formulas. A violation ends the run; `samples` keeps it.
     """
-    run, schedule, compares = observed.run, list[Event](), seed < len(COMPARED)
+    run, schedule, compares = observed.run, list[Event](), seed < len(COMPARED_RUNS)
     for p in run.processes if compares else ():
-        compare(observed, observed.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
+        compare_steps(observed, observed.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
     for event in random_events(observed, seed):
         tick(f"comparing the formulas with Python: {samples.values:,} values")
-        before = observed.copied()
+        before = observed.fork()
         schedule.append(event)
         if (taken := observed.take(event)).wrong:
-            for name in () if observed.meets else taken.wrong:
+            for name in () if observed.is_rendezvous else taken.wrong:
                 samples.violations.setdefault(name, (run.bounds, tuple(schedule)))
             return
         if compares:
@@ -249,11 +265,11 @@ def checked_steps(
 
 def sample_protocol(
     loaded: LoadedModel,
-    protocol: Protocol,
+    protocol: SymbolicProtocol,
     bounds: Bounds,
-    tick: Callable[[str], None],
+    on_progress: Callable[[str], None],
     runs: Sequence[tuple[int, int]] = RUNS,
-    observe: type[Observed] = Observed,
+    observe: type[Observer] = Observer,
 ) -> Samples:
     """Sample a fixed set of seeded random runs, with the load and the channels of `bounds`.
 
@@ -261,31 +277,37 @@ def sample_protocol(
     """
     samples, states = Samples(), defaultdict[int, list[Tables]](list)
     for seed, larger in enumerate(sized_bounds(bounds, runs)):
-        observed = observe(loaded, protocol, larger)
-        run, processes = observed.run, larger.processes
-        states[processes].append(observed.tables())
-        samples.worlds[STATE].append(world_of(protocol, processes, (1, run.states[1], run.pasts[1])))
-        for _, taken, p in checked_steps(observed, seed, samples, tick):
-            states[processes] += [*observed.between, observed.tables()]
+        observer = observe(loaded, protocol, larger)
+        run, processes = observer.run, larger.processes
+        states[processes].append(observer.tabulate_state())
+        samples.interpretations[STATE].append(
+            build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1]))
+        )
+        for _, taken, p in checked_steps(observer, seed, samples, on_progress):
+            states[processes] += [*observer.between, observer.tabulate_state()]
             if seed < len(RUNS) // 2:
-                samples.worlds[STATE].append(world_of(protocol, processes, (p, run.states[p], run.pasts[p])))
+                samples.interpretations[STATE].append(
+                    build_interpretation(protocol, processes, (p, run.states[p], run.pasts[p]))
+                )
                 for packet, sent, _ in taken.transmitted:
                     if sent and isinstance(packet, Packet):
-                        samples.worlds[CONTROL].append(world_of(protocol, processes, copy=(packet, sent.past)))
-    for seed, larger in enumerate(sized_bounds(bounds, runs[len(COMPARED) :: 2])):
+                        samples.interpretations[CONTROL].append(
+                            build_interpretation(protocol, processes, copy=(packet, sent.past))
+                        )
+    for seed, larger in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):
         if protocol.signals and bounds.channel.startswith("fifo"):
-            tick("taking runs in which signals overtake")
-            observed = observe(loaded, protocol, larger, _Overtaking)
-            with suppress(ModelError, Outside):  # such a run is not real, so nothing in it is the model's fault
-                for event in random_events(observed, seed):
-                    if observed.take(event).wrong:
+            on_progress("taking runs in which signals overtake")
+            observer = observe(loaded, protocol, larger, _OvertakingRun)
+            with suppress(ModelError, Unsupported):  # such a run is not real, so nothing in it is the model's fault
+                for event in random_events(observer, seed):
+                    if observer.take(event).wrong:
                         break
-                    states[larger.processes].append(observed.tables())
-    samples.systems = [situations(processes, some) for processes, some in states.items()]
+                    states[larger.processes].append(observer.tabulate_state())
+    samples.global_states = [batch_states(processes, some) for processes, some in states.items()]
     return samples
 
 
-def compare_calls(before: Observed, taken: StepTaken, p: int, samples: Samples) -> None:
+def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) -> None:
     """Compare formulas and Python on the call that gave this step, and on the blocked calls of its process."""
     run, state = before.run, before.run.states[p]
     dests = taken.event.dests if isinstance(taken.event, SendEvent) else run.bounds.destination_sets(p)[-1]
@@ -300,23 +322,31 @@ def compare_calls(before: Observed, taken: StepTaken, p: int, samples: Samples) 
         calls.append((None, transit, steps))
     for name, about, steps in calls:
         if not steps or about == (taken.taken or taken.message):
-            handler = before.protocol.handler(name) if name else before.handler(None, about)
-            compare(before, handler, p, about, steps, samples)
+            handler = before.protocol.handler(name) if name else before.find_handler(None, about)
+            compare_steps(before, handler, p, about, steps, samples)
 
 
-def disagreement(observed: Observed, handler: Handler, p: int, about: Any, wanted: set[Result]) -> Outside:
+def diagnose_mismatch(observer: Observer, handler: Handler, p: int, about: Any, wanted: set[StepEffect]) -> Unsupported:
     """Return the error for formulas that disagree with Python. Raises Unsupported if a side condition is false."""
-    choose_heads(handler, world := observed.world(p, about, tuple(wanted)))
-    for formula, text, place in handler.obligations:
-        _require(world.value(f.forall([x for x in formula.free if x not in world.variables], formula)), text, place)
-    return differing(handler.name, observed.run.states[p]).at(handler.place)
+    bind_queue_heads(handler, interpretation := observer.interpret_call(p, about, tuple(wanted)))
+    for formula, text, location in handler.obligations:
+        _require(
+            interpretation.evaluate(f.forall([x for x in formula.free if x not in interpretation.variables], formula)),
+            text,
+            location,
+        )
+    return mismatch_error(handler.name, observer.run.states[p]).at(handler.location)
 
 
-def compare(observed: Observed, handler: Handler, p: int, about: Any, steps: Sequence[Step], samples: Samples) -> None:
+def compare_steps(
+    observer: Observer, handler: Handler, p: int, about: Any, steps: Sequence[Step], samples: Samples
+) -> None:
     """Check that the formulas give the same steps as Python, ignoring the order of signals."""
     wanted = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
-    in_order = all(may_transmit(handler, lambda: observed.world(p, about, tuple(wanted)), x.packets) for x in steps)
-    if not in_order or not observed.agrees(handler, p, about, wanted, samples):
-        raise disagreement(observed, handler, p, about, wanted)
+    in_order = all(
+        allows_packet_order(handler, lambda: observer.interpret_call(p, about, tuple(wanted)), x.packets) for x in steps
+    )
+    if not in_order or not observer.agrees(handler, p, about, wanted, samples):
+        raise diagnose_mismatch(observer, handler, p, about, wanted)
     samples.calls += 1
     samples.values += 1

@@ -10,20 +10,20 @@ from rich.text import Text
 
 from ...errors import HOLDS, INCOMPLETE, VIOLATED
 from ...formats import THEOREM
-from ...properties import name_of
-from ...question import Question
-from ...report import CHANNEL_TEXT, aligned, assumptions, unchecked_order, warning_lines
-from ...result import Sending
+from ...properties import property_name
+from ...question import Problem
+from ...report import CHANNEL_TEXT, describe_bounds, format_table, unchecked_order_suffix, warning_lines
+from ...result import SendingReport
 from ...trace import Trace
-from ...trace.text import show_run
+from ...trace.text import format_run
 from ..lifting.algorithm import CONTROL, STATE
 from ..lifting.protocol import SIGNAL
-from ..lifting.values import Outside
+from ..lifting.values import Unsupported
 from ..long_runs import LongRuns
 from ..smtlib import Query
 from .conditions import SYSTEM, Condition
-from .guesses import Fact
-from .moment_proof import RETURNS
+from .guesses import Conjunct
+from .moment_proof import TERMINATION_HYPOTHESIS
 
 HEADINGS = {
     STATE: 'at every process ("known" messages are those in its causal past)',
@@ -31,9 +31,9 @@ HEADINGS = {
     SIGNAL: 'on every signal ("earlier" messages are those in the causal past of its sender when it left)',
     SYSTEM: "in the whole system (q and e are processes, _ is some value; k and d differ unless they are compared)",
 }
-OUR_FAULT = "this is a fault of precede: please report it"
-FINITE = "a causal past is finite"
-FAIR = "a copy that stays ready is received in the end (weak fairness)"
+INTERNAL_ERROR = "this is a fault of precede: please report it"
+FINITE_PAST_LEMMA = "a causal past is finite"
+FAIR_RECEIPTS = "a copy that stays ready is received in the end (weak fairness)"
 FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is taken in the end (weak fairness)"
 
 
@@ -41,15 +41,15 @@ FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is
 class Outcome:
     """The result of a proof attempt; see `formats.THEOREM`. `guessed` are the candidates that held in the samples."""
 
-    question: Question
+    question: Problem
     seeds: int
     proved: list[str] = field(default_factory=list)
     violated: list[str] = field(default_factory=list)
     reasons: dict[str, str] = field(default_factory=dict)
-    invariant: list[Fact] = field(default_factory=list)
-    guessed: list[Fact] = field(default_factory=list)
-    lost: dict[Fact, Condition] = field(default_factory=dict)
-    uses: dict[Condition, tuple[Fact, ...]] = field(default_factory=dict)
+    invariant: list[Conjunct] = field(default_factory=list)
+    guessed: list[Conjunct] = field(default_factory=list)
+    lost: dict[Conjunct, Condition] = field(default_factory=dict)
+    uses: dict[Condition, tuple[Conjunct, ...]] = field(default_factory=dict)
     """Each proved condition, with the conjuncts that its proof uses."""
     notes: dict[str, str] = field(default_factory=dict)
     """An explanation of each special term that conjuncts may use."""
@@ -60,7 +60,7 @@ class Outcome:
     long_runs: LongRuns | None = None
     trace: Trace | None = None
     violation_code: int = VIOLATED
-    outside: Outside | None = None
+    outside: Unsupported | None = None
     stopped: str | None = None
     holds_within_bound: bool = False
     calls: int = 0
@@ -70,7 +70,7 @@ class Outcome:
     explored: int = 0
     global_states: int = 0
     seconds: float = 0.0
-    sending: Sending | None = None
+    sending: SendingReport | None = None
 
     @property
     def warnings(self) -> list[str]:
@@ -80,7 +80,7 @@ class Outcome:
     @property
     def names(self) -> list[str]:
         """The properties that were to be proved."""
-        return [name_of(p) for p in self.question.properties]
+        return [property_name(p) for p in self.question.properties]
 
     @property
     def global_sends(self) -> int:
@@ -98,7 +98,7 @@ class Outcome:
     def exit_code(self) -> int:
         """0 proved; 11, 12 or 13 violated, as for `precede check`; 3 open; 150 outside the subset."""
         codes = {"proved": HOLDS, "violated": self.violation_code, "open": INCOMPLETE}
-        return codes.get(self.verdict, Outside.exit_code)
+        return codes.get(self.verdict, Unsupported.exit_code)
 
     @property
     def verdicts(self) -> dict[str, str]:
@@ -109,13 +109,13 @@ class Outcome:
     @property
     def on_paper(self) -> list[str]:
         """Everything that Z3 does not check: the arguments that are not mechanised, and the hypotheses."""
-        fair = FAIR if self.question.calls.model.direct else FAIR_STEPS
-        return [FINITE, *self.lemmas, *[fair] * ("Delivery" in self.proved)] if self.proved else []
+        fair = FAIR_RECEIPTS if self.question.calls.model.direct else FAIR_STEPS
+        return [FINITE_PAST_LEMMA, *self.lemmas, *[fair] * ("Delivery" in self.proved)] if self.proved else []
 
     @property
     def hypotheses(self) -> list[str]:
         """The theorem's assumptions about a run, besides its load and its channels."""
-        return [text for text in self.on_paper if text in (FAIR, FAIR_STEPS, RETURNS)]
+        return [text for text in self.on_paper if text in (FAIR_RECEIPTS, FAIR_STEPS, TERMINATION_HYPOTHESIS)]
 
     @property
     def explanation(self) -> str | None:
@@ -137,15 +137,15 @@ class Outcome:
             yield f"violated: {self.violated[0]}; in a long run ({run.workload}) of {run}"
             yield f"\n{self.explanation}"
             yield "--trace FILE writes the run" if self.trace else "the run is too large for a trace"
-            yield f"Z3 had proved the property of the translated model; {OUR_FAULT}"
+            yield f"Z3 had proved the property of the translated model; {INTERNAL_ERROR}"
             return
         if self.violated:
-            runs = assumptions(self.trace.bounds if self.trace else bounds)
+            runs = describe_bounds(self.trace.bounds if self.trace else bounds)
             yield f"violated: {', '.join(self.violated)}; in a run of {runs}"
             yield from warning_lines(self.warnings)
             if self.trace is not None and (violation := self.trace.violation) is not None:
                 yield f"\na counterexample to {violation.property}: {violation.explanation}\n"
-                yield show_run(self.trace, differences=True)
+                yield format_run(self.trace, differences=True)
             return
         if self.outside:
             yield str(self.outside)
@@ -153,26 +153,30 @@ class Outcome:
         else:
             word = "proved" if self.verdict == "proved" else "open: neither proved nor refuted"
             order = ", ordering only messages that depend on each other" * loaded.model.semantic
-            yield f"{word} for {scope}, no self-addressed messages, no faults{order}{unchecked_order(self.names)}"
+            yield f"{word} for {scope}, no self-addressed messages, no faults{order}{unchecked_order_suffix(self.names)}"
             yield from warning_lines(self.warnings)
             yield ""
-            yield from aligned([name, verdict, self._reason(name) or ""] for name, verdict in self.verdicts.items())
+            yield from format_table(
+                [name, verdict, self._why_unproved(name) or ""] for name, verdict in self.verdicts.items()
+            )
         if self.stopped:
             yield f"\nincomplete: {self.stopped}"
         if self.proved:
             if self.hypotheses:
                 yield "\nhypotheses (assumed, not proved)"
-                yield from (f"  {'for Delivery: ' * (text != RETURNS)}{text}" for text in self.hypotheses)
-            yield from _listed("the invariant", self.invariant, self.notes)
-            yield from self._grounds()
+                yield from (
+                    f"  {'for Delivery: ' * (text != TERMINATION_HYPOTHESIS)}{text}" for text in self.hypotheses
+                )
+            yield from _format_conjuncts("the invariant", self.invariant, self.notes)
+            yield from self._format_trusted_base()
         if self.verdict != "proved" and self.holds_within_bound:
-            yield from self._advice()
+            yield from self._format_advice()
 
-    def _reason(self, name: str) -> str | None:
+    def _why_unproved(self, name: str) -> str | None:
         depends = "CausalOrder" in self.reasons and name not in self.violated
         return self.reasons.get(name, "its proof needs CausalOrder" if depends else None)
 
-    def _grounds(self) -> Iterator[str]:
+    def _format_trusted_base(self) -> Iterator[str]:
         bounds = self.question.bounds
         yield "\nwhat the proof rests on"
         but = f"; for {self.hard}, other seeds ran out of work" if self.hard else ""
@@ -191,15 +195,17 @@ class Outcome:
             yield "\nlong runs of the Python model, without Z3, found no violation"
             yield from (f"  {line}" for line in self.long_runs.lines())
 
-    def _advice(self) -> Iterator[str]:
+    def _format_advice(self) -> Iterator[str]:
         if self.lost:
             yield "\nfacts that a step was not shown to keep; the first often points to a bug"
-            yield from (f"  lost at {step.where}: {fact.text}" for fact, step in list(self.lost.items())[:3])
+            yield from (f"  lost at {step.where}: {conjunct.text}" for conjunct, step in list(self.lost.items())[:3])
             if len(self.lost) > 3:
                 yield f"  and {len(self.lost) - 3} more, which --json lists"
         elif self.reasons and not self.proved:
-            yield from _listed("true in the sampled runs, and not enough for a proof", self.guessed, self.notes)
-        yield f"\nnothing is violated in the runs of {assumptions(self.question.bounds)}"
+            yield from _format_conjuncts(
+                "true in the sampled runs, and not enough for a proof", self.guessed, self.notes
+            )
+        yield f"\nnothing is violated in the runs of {describe_bounds(self.question.bounds)}"
         if self.reasons:
             yield (
                 "next: look for a larger counterexample with `precede check --search directed`; or say what a variable "
@@ -220,11 +226,14 @@ class Outcome:
             warnings=self.warnings,
             sending=self.sending and self.sending._asdict(),
             properties={
-                name: {"verdict": found, "reason": self._reason(name)} for name, found in self.verdicts.items()
+                name: {"verdict": found, "reason": self._why_unproved(name)} for name, found in self.verdicts.items()
             },
-            invariant=[{"about": fact.holder, "text": fact.text} for fact in self.invariant],
-            lost=[{"text": fact.text, "step": step.step, **_place(step.place)} for fact, step in self.lost.items()],
-            outside=outside and {"what": outside.what, "instead": outside.instead, **_place(outside.place)},
+            invariant=[{"about": conjunct.holder, "text": conjunct.text} for conjunct in self.invariant],
+            lost=[
+                {"text": conjunct.text, "step": step.step, **_location_json(step.place)}
+                for conjunct, step in self.lost.items()
+            ],
+            outside=outside and {"what": outside.what, "instead": outside.instead, **_location_json(outside.place)},
             trace_length=len(trace.steps) if trace else None,
             explanation=self.explanation,
             hypotheses=self.hypotheses,
@@ -236,17 +245,17 @@ class Outcome:
         )
 
 
-def _place(place: tuple[str, int] | None) -> dict[str, Any]:
-    return dict(zip(("file", "line"), place or (None, None), strict=True))
+def _location_json(location: tuple[str, int] | None) -> dict[str, Any]:
+    return dict(zip(("file", "line"), location or (None, None), strict=True))
 
 
-def _listed(title: str, facts: Sequence[Fact], notes: dict[str, str]) -> Iterator[str]:
-    if not facts:
+def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str, str]) -> Iterator[str]:
+    if not conjuncts:
         return
     yield f"\n{title} (k and d are any processes, V[k] is the item of k, k.t is message t of k)"
     for holder, heading in HEADINGS.items():
-        if texts := [f"    {fact.text}" for fact in facts if fact.holder == holder]:
+        if texts := [f"    {conjunct.text}" for conjunct in conjuncts if conjunct.holder == holder]:
             yield from (f"  {heading}", *texts)
-    yield from (f"  {note}" for word, note in notes.items() if any(word in fact.text for fact in facts))
-    if any("required" in fact.text for fact in facts):
+    yield from (f"  {note}" for word, note in notes.items() if any(word in conjunct.text for conjunct in conjuncts))
+    if any("required" in conjunct.text for conjunct in conjuncts):
         yield '  a message to d is "required" until its delivery at d, or a later message to d, is in the causal past'

@@ -12,16 +12,16 @@ from typing import NamedTuple
 from ..lifting import terms as f
 from ..lifting import values as v
 from ..lifting.algorithm import ME, STATE
-from ..lifting.protocol import Handler, Move, Protocol
-from ..lifting.solver import valid
+from ..lifting.protocol import Handler, Move, SymbolicProtocol
+from ..lifting.solver import is_valid
 from ..lifting.terms import BOOL, Symbol, Term, and_, exists, implies, not_, or_
 from . import clocks
 from .conditions import SYSTEM
-from .guesses import Fact
-from .meanings import slots
-from .moments import ELSEWHERE, LATER, NOW, THEN
+from .guesses import Conjunct
+from .meanings import find_slots
+from .moments import LATER, NOW, OTHER_PROCESS_STEP, THEN
 
-SINGLE = Symbol("at most one token", (), BOOL)
+AT_MOST_ONE_TOKEN = Symbol("at most one token", (), BOOL)
 
 
 class Token(NamedTuple):
@@ -32,52 +32,56 @@ class Token(NamedTuple):
     kinds: frozenset[int]
 
     @property
-    def fact(self) -> Fact:
+    def uniqueness(self) -> Conjunct:
         """The conjunct "there is at most one token"."""
-        return Fact(SYSTEM, SINGLE(), f"there is at most one token: in a signal, or at a process where {self.text}")
+        return Conjunct(
+            SYSTEM, AT_MOST_ONE_TOKEN(), f"there is at most one token: in a signal, or at a process where {self.text}"
+        )
 
     def is_conserved(self, handler: Handler, move: Move) -> Term:
         """Return the formula "at most one process starts with the token", or "this move creates no token"."""
-        kept = _after(self.held, move)
+        kept = _after_move(self.held, move)
         if handler.name == "start":
             other = f.fresh(f.PROCESS)
             return implies(and_(kept, f.substitute(kept, {ME: other})), f.eq(other, ME))
         signals = (one.branch._replace(item=None) for one in move.transmissions if one.kind in self.kinds)
         left = [v.Branch((), kept, None), *signals]
         found = f.TRUE if handler.kind in self.kinds else self.held
-        return and_(not_(v.several(left)), implies(or_(*(exists(b.bound, b.test) for b in left)), found))
+        return and_(not_(v.has_several(left)), implies(or_(*(exists(b.bound, b.test) for b in left)), found))
 
     def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
         """Yield the consequences of uniqueness at a step; `kind` is that of the signal that ME receives."""
-        if step == ELSEWHERE:
+        if step == OTHER_PROCESS_STEP:
             yield from (implies(self.held, same) for same in NOW.same_messages(LATER))
         if kind in self.kinds:
             yield from (not_(self.held), *THEN.same_messages(NOW))
 
 
-def _after(test: Term, move: Move) -> Term:
+def _after_move(test: Term, move: Move) -> Term:
     return f.expand(test, {cell.symbol: cell.value for cell in move.cells})
 
 
-def token_of(protocol: Protocol) -> Token | None:
+def find_token(protocol: SymbolicProtocol) -> Token | None:
     """Find a state predicate that every send needs, that at most one process has at first, and that signals set."""
     start, enabled = protocol.handler("start"), protocol.handler("send").enabled
-    for held, text in _tests(protocol, enabled):
-        if valid(implies(enabled, held)):
+    for held, text in _candidate_predicates(protocol, enabled):
+        if is_valid(implies(enabled, held)):
             kinds = frozenset(
                 handler.kind
                 for handler in protocol.handlers
                 if handler.kind is not None
-                and not all(valid(implies(and_(move.guard, _after(held, move)), held)) for move in handler.moves)
+                and not all(
+                    is_valid(implies(and_(move.guard, _after_move(held, move)), held)) for move in handler.moves
+                )
             )
             token, distinct = Token(held, text, kinds), and_(*clocks.axioms("start", "broadcast"))
-            if kinds and valid(implies(distinct, token.is_conserved(start, start.moves[0]))):
+            if kinds and is_valid(implies(distinct, token.is_conserved(start, start.moves[0]))):
                 return token
     return None
 
 
-def _tests(protocol: Protocol, enabled: Term) -> Iterator[tuple[Term, str]]:
-    for slot in slots(protocol.state, STATE, STATE):
+def _candidate_predicates(protocol: SymbolicProtocol, enabled: Term) -> Iterator[tuple[Term, str]]:
+    for slot in find_slots(protocol.state, STATE, STATE):
         if slot.symbol in enabled.symbols and not slot.symbol.takes:
             if slot.symbol.sort == BOOL:
                 yield from ((slot.value, f"{slot.text} is true"), (not_(slot.value), f"{slot.text} is false"))

@@ -11,19 +11,19 @@ from typing import NamedTuple
 
 from ...bounds import Bounds
 from ..lifting import terms as f
-from ..lifting.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, Algorithm
+from ..lifting.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, SymbolicAlgorithm
 from ..lifting.terms import Term
 from . import weak_pasts as w
-from .clocks import CLOCK, LATEST, TO_ALL
-from .conditions import NO_LONGER, Condition, Theory, at_step, mentions
-from .guesses import Fact
-from .weak_pasts import CHOSEN, COPY, DEPENDS, HERE, IN_TURN, Barriers
+from .clocks import BROADCAST_DEFINITIONS, CLOCK, LATEST
+from .conditions import WAITS_NO_LONGER, Condition, Theory, at_step, instantiation_hints
+from .guesses import Conjunct
+from .weak_pasts import COPY_DEPENDS_ON, COPY_VIEW, DEPENDS, IN_FIFO_ORDER, STATE_VIEW, Barriers
 
 AWAITED = "the awaited messages"
-WAITS: dict[str, w.Function] = {
+WAIT_RULES: dict[str, w.Function] = {
     "no message of a third process": lambda k: f.ZERO,
-    "the messages up to those that its sender had delivered": lambda k: COPY.past.seen(k, SENDER),
-    AWAITED: COPY.awaited.known,
+    "the messages up to those that its sender had delivered": lambda k: COPY_VIEW.past.seen(k, SENDER),
+    AWAITED: COPY_VIEW.awaited.known,
 }
 """For each rule, how many messages of k a copy waits for. No count falls from a sender's message to its next."""
 
@@ -44,90 +44,105 @@ class WeakConditions(Theory):
     """Generates the conditions for the properties `names`. The induction runs up to the first step that departs from
     the plan, and the goals of every property show that there is no such step."""
 
-    def __init__(self, algorithm: Algorithm, bounds: Bounds, plan: Plan, names: Sequence[str]) -> None:
+    def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds, plan: Plan, names: Sequence[str]) -> None:
         super().__init__(bounds.dests)
         assert plan.in_order or not plan.waits
         self.algorithm, self.plan, send, receive = algorithm, plan, algorithm.send, algorithm.receive
-        self._axioms = cache(lambda step, load: [self._ordered(x) for x in w.axioms(step, load)])
-        self._delivering = (*[IN_TURN] * bool(plan.in_order), *([w.has_all(WAITS[plan.waits])] if plan.waits else []))
-        tried = (f.substitute(receive.guard, {DEPENDS_ON: x}) for x in (f.ZERO, HERE.events(ME)))
+        self._axioms = cache(lambda step, load: [self._assume_fifo(x) for x in w.weak_axioms(step, load)])
+        self._at_delivery = (
+            *[IN_FIFO_ORDER] * bool(plan.in_order),
+            *([w.has_delivered_up_to(WAIT_RULES[plan.waits])] if plan.waits else []),
+        )
+        tried = (f.substitute(receive.guard, {DEPENDS_ON: x}) for x in (f.ZERO, STATE_VIEW.events(ME)))
         self._ready = f.or_(*tried, f.exists([DEPENDS_ON], receive.guard))
         k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
-        due: tuple[Term, ...] = (f.forall([k, t], f.not_(f.and_(COPY.past.goes(k, t, ME), w.missing(k, t)))),)
-        due = (IN_TURN, w.has_all(COPY.past.known)) if plan.in_order else due
-        own = dict.fromkeys(("Delivery", "NoNeedlessDelay"), at_step(receive, due, self._ready, NO_LONGER))
+        due: tuple[Term, ...] = (
+            f.forall([k, t], f.not_(f.and_(COPY_VIEW.past.has_message_to(k, t, ME), w.missing(k, t)))),
+        )
+        due = (IN_FIFO_ORDER, w.has_delivered_up_to(COPY_VIEW.past.known)) if plan.in_order else due
+        own = dict.fromkeys(("Delivery", "NoNeedlessDelay"), at_step(receive, due, self._ready, WAITS_NO_LONGER))
         if algorithm.semantic:
-            needed = f.and_(DEPENDS(SENDER, CHOSEN, k, t), w.missing(k, t))
-            early, text = (*self._delivering, needed, *mentions(receive.guard.symbols, k, t)), "on which it depends"
+            needed = f.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), w.missing(k, t))
+            early, text = (
+                (*self._at_delivery, needed, *instantiation_hints(receive.guard.symbols, k, t)),
+                "on which it depends",
+            )
             own["CausalOrder"] = at_step(receive, early, f.not_(receive.guard), f"a copy waits for the messages {text}")
             none = f.not_(f.exists([k, t], needed))
             own["NoNeedlessDelay"] = at_step(receive, (none,), self._ready, f"a copy waits only for messages {text}")
         assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
-        common = [*self._as_planned(bounds.channel), *self._obligations()]
+        common = [*self._plan_conditions(bounds.channel), *self._side_conditions()]
         self.goals = {name: [*([own[name]] if name in own else []), *common] for name in names}
-        self.absurd = [
-            [at_step(send, (*self._taken(send), DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
-            [at_step(receive, self._taken(receive), f.FALSE, "no delivery happens")],
+        self.vacuity_checks = [
+            [at_step(send, (*self._step_hypotheses(send), DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
+            [at_step(receive, self._step_hypotheses(receive), f.FALSE, "no delivery happens")],
         ]
 
-    def _as_planned(self, channel: str) -> Iterator[Condition]:
+    def _plan_conditions(self, channel: str) -> Iterator[Condition]:
         """Yield conditions which show that each delivery is in FIFO order and waits as the plan says.
 
         The channel `fifo` offers the oldest copy that is ready. If a copy is ready exactly when the plan's messages are
         delivered, the oldest copy of a channel is ready whenever a younger one is, so the channel keeps the order.
         """
         receive, (in_order, waits, _) = self.algorithm.receive, self.plan
-        offered, held = (IN_TURN,) * (channel == "fifo-delivery"), f.not_(receive.guard)
+        offered, held = (IN_FIFO_ORDER,) * (channel == "fifo-delivery"), f.not_(receive.guard)
         k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
         if waits:
-            last = [w.last_missing(k, t), *mentions(receive.guard.symbols, k, t)] * (waits == AWAITED)
+            last = [w.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)] * (waits == AWAITED)
             yield at_step(
-                receive, (*offered, f.not_(w.has_all(WAITS[waits])), *last), held, f"a copy waits for {waits}"
+                receive,
+                (*offered, f.not_(w.has_delivered_up_to(WAIT_RULES[waits])), *last),
+                held,
+                f"a copy waits for {waits}",
             )
         if waits and in_order == "channel" and channel == "fifo":
-            yield at_step(receive, self._delivering, self._ready, f"a copy waits for {waits}, and for no others")
+            yield at_step(receive, self._at_delivery, self._ready, f"a copy waits for {waits}, and for no others")
         elif in_order and not offered:
-            previous = mentions(receive.guard.symbols, SENDER, LATEST(SENDER, COPY.past.known(SENDER), ME))
+            previous = instantiation_hints(
+                receive.guard.symbols, SENDER, LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME)
+            )
             yield at_step(
-                receive, (f.not_(IN_TURN), *previous), held, "a copy waits for the earlier ones of its sender"
+                receive, (f.not_(IN_FIFO_ORDER), *previous), held, "a copy waits for the earlier ones of its sender"
             )
 
-    def _obligations(self) -> Iterator[Condition]:
-        earlier = f.and_(f.le(f.ZERO, DEPENDS_ON), f.le(DEPENDS_ON, HERE.events(ME)))
+    def _side_conditions(self) -> Iterator[Condition]:
+        earlier = f.and_(f.le(f.ZERO, DEPENDS_ON), f.le(DEPENDS_ON, STATE_VIEW.events(ME)))
         for action in self.algorithm.actions:
-            for formula, text, place in dict.fromkeys(action.obligations):
-                yield Condition(action.name, place, (), formula, text)
+            for formula, text, location in dict.fromkeys(action.obligations):
+                yield Condition(action.name, location, (), formula, text)
             if self.algorithm.semantic and action.name != "start":
                 yield at_step(action, (action.guard,), earlier, "depends_on is 0 or the number of an earlier event")
 
-    def _taken(self, action: Action) -> tuple[Term, ...]:
+    def _step_hypotheses(self, action: Action) -> tuple[Term, ...]:
         """Return the formulas that hold when ME takes this step."""
-        return action.guard, *(self._delivering if action.name == "receive" else ())
+        return action.guard, *(self._at_delivery if action.name == "receive" else ())
 
-    def _keeping(self, fact: Fact) -> Iterator[Condition]:
-        is_copy = fact.holder == CONTROL
-        formula = self._ordered(f.substitute(fact.formula, {SENDER: ME}))
+    def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
+        is_copy = conjunct.holder == CONTROL
+        formula = self._assume_fifo(f.substitute(conjunct.formula, {SENDER: ME}))
         for action in [self.algorithm.send] if is_copy else self.algorithm.actions:
-            after = w.after(action.name, self.plan.barriers) | {cell.symbol: cell.value for cell in action.cells}
-            assumed = [*self._taken(action), *[DEST(ME, NUMBER, TO)] * is_copy]
+            after = w.views_after(action.name, self.plan.barriers) | {cell.symbol: cell.value for cell in action.cells}
+            assumed = [*self._step_hypotheses(action), *[DEST(ME, NUMBER, TO)] * is_copy]
             if about := formula.symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO} if action.name != "start" else None:
-                assumed += [one for one in w.dependencies(action.name) if one.symbols & about]
-            yield at_step(action, tuple(assumed), f.expand(formula, after), fact.text)
+                assumed += [one for one in w.dependency_axioms(action.name) if one.symbols & about]
+            yield at_step(action, tuple(assumed), f.expand(formula, after), conjunct.text)
 
-    def _ordered(self, term: Term) -> Term:
-        return f.expand(term, w.IN_ORDER) if self.plan.in_order else term
+    def _assume_fifo(self, term: Term) -> Term:
+        return f.expand(term, w.FIFO_DEFINITIONS) if self.plan.in_order else term
 
-    def question(self, condition: Condition, facts: Sequence[Fact]) -> tuple[list[Term], Term, list[Term]]:
+    def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
-        assert all(fact.holder in condition.holders for fact in facts)
-        known = [self._ordered(f.substitute(fact.formula, {TO: ME})) for fact in facts]
-        goal, *assumed = map(self._ordered, (condition.goal, *condition.assumed))
-        symbols = goal.symbols.union(*(x.symbols for x in (*known, *assumed)), {LATEST, DEST, f.COUNT.data})
-        symbols |= {view.past.known(ME).data for view in (HERE, COPY)}
+        assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
+        known = [self._assume_fifo(f.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
+        goal, *assumed = map(self._assume_fifo, (condition.goal, *condition.assumed))
+        symbols = goal.symbols.union(*(x.symbols for x in (*known, *assumed)), {LATEST, DEST, f.PROCESS_COUNT.data})
+        symbols |= {view.past.known(ME).data for view in (STATE_VIEW, COPY_VIEW)}
         if symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO}:
-            symbols |= {CHOSEN.data, *(view.events(ME).data for view in (HERE, COPY))}
+            symbols |= {COPY_DEPENDS_ON.data, *(view.events(ME).data for view in (STATE_VIEW, COPY_VIEW))}
         given = [*(x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols), *assumed]
         if self.load == "broadcast" and CLOCK in goal.symbols:  # Z3 finds the messages of a nested past by `dest`
-            given += [f.forall(x.axes, f.eq(x(*x.axes), value)) for x, value in TO_ALL.items() if x in symbols]
+            given += [
+                f.forall(x.axes, f.eq(x(*x.axes), value)) for x, value in BROADCAST_DEFINITIONS.items() if x in symbols
+            ]
             return given, goal, known
-        return list(map(self.under_load, given)), self.under_load(goal), list(map(self.under_load, known))
+        return list(map(self.specialise, given)), self.specialise(goal), list(map(self.specialise, known))

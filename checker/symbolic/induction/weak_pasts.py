@@ -34,10 +34,10 @@ from ..lifting.terms import (
     lt,
     not_,
     or_,
-    shifted,
+    plus,
 )  # fmt: skip
 from . import clocks
-from .clocks import AMOUNT, CLOCK, LATEST, d, k, larger, q, t, u, within
+from .clocks import CLOCK, COUNT_TO, LATEST, d, k, maximum, q, t, u, within
 
 Function = Callable[..., Term]
 
@@ -50,7 +50,7 @@ HIGHEST_TO = Symbol("highest to", (PROCESS, INT, PROCESS, PROCESS), INT)
 SEEN_BEFORE = Symbol("seen before", (PROCESS, INT, PROCESS, PROCESS), INT)
 DELIVERED_BEFORE = Symbol("delivered before", (PROCESS, INT, PROCESS, INT, PROCESS), BOOL)
 """`seen` and `delivered` of the past of a send; the first two arguments are its message."""
-CHOSEN = Symbol("the copy depends on", (), INT)()
+COPY_DEPENDS_ON = Symbol("the copy depends on", (), INT)()
 """The `depends_on` of the copy's send."""
 IS_BARRIER = Symbol("the copy is a barrier", (), BOOL)()
 
@@ -68,7 +68,7 @@ class Barriers(NamedTuple):
     at_receiver: bool = False
 
 
-class Part(NamedTuple):
+class PastCounters(NamedTuple):
     """A causal past, or its awaited part. Each field is the number of a message of k, or 0."""
 
     known: Function
@@ -78,27 +78,27 @@ class Part(NamedTuple):
     covered: Function
     """covered(k, d): the latest that a message to d in this part waits for, as awaited or from the same sender."""
 
-    def goes(self, k: Term, t: Term, d: Term) -> Term:
+    def has_message_to(self, k: Term, t: Term, d: Term) -> Term:
         """Return the formula "k.t is in this part and goes to d"."""
         return and_(le(t, self.known(k)), DEST(k, t, d))
 
     def outstanding(self, k: Term, t: Term, d: Term) -> Term:
         """Return the formula "k.t is in this part and goes to d, and is neither seen nor covered there"."""
-        return and_(self.goes(k, t, d), lt(self.seen(k, d), t), lt(self.covered(k, d), t))
+        return and_(self.has_message_to(k, t, d), lt(self.seen(k, d), t), lt(self.covered(k, d), t))
 
 
-def _combined(how: Callable[[Term, Term], Term], a: Part, b: Part) -> Part:
+def _combine(how: Callable[[Term, Term], Term], a: PastCounters, b: PastCounters) -> PastCounters:
     def field(x: Function, y: Function) -> Function:
         return lambda *at: how(x(*at), y(*at))
 
-    return Part._make(map(field, a, b))
+    return PastCounters._make(map(field, a, b))
 
 
 class View(NamedTuple):
     """The knowledge of a process; for a copy, that of its sender just before the send but after its barrier."""
 
-    past: Part
-    awaited: Part
+    past: PastCounters
+    awaited: PastCounters
     events: Function
     """events(k): how many events of k are in the past."""
     delivered: Function
@@ -111,11 +111,11 @@ class View(NamedTuple):
 
     def after_barrier(self, test: Term) -> View:
         """Return the view in which the whole past is awaited if the test holds."""
-        return self._replace(awaited=_combined(lambda a, b: ite(test, a, b), self.past, self.awaited))
+        return self._replace(awaited=_combine(lambda a, b: ite(test, a, b), self.past, self.awaited))
 
     def after_event(self, owner: Term) -> View:
         """Return the view with one more event of this process."""
-        return self._replace(events=lambda k: ite(eq(k, owner), shifted(self.events(k), 1), self.events(k)))
+        return self._replace(events=lambda k: ite(eq(k, owner), plus(self.events(k), 1), self.events(k)))
 
     def after_send(self, sender: Term) -> View:
         """Return the view after the sender has sent its message NUMBER."""
@@ -124,27 +124,29 @@ class View(NamedTuple):
         def waited(k: Term) -> Term:
             return ite(eq(k, sender), known(k), self.awaited.known(k))
 
-        past = Part(
+        past = PastCounters(
             lambda k: ite(eq(k, sender), NUMBER, known(k)),
             lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), NUMBER, seen(k, d)),
-            lambda k, d: ite(DEST(sender, NUMBER, d), larger(covered(k, d), waited(k)), covered(k, d)),
+            lambda k, d: ite(DEST(sender, NUMBER, d), maximum(covered(k, d), waited(k)), covered(k, d)),
         )
         return self._replace(past=past).after_event(sender)
 
     def after_delivery(self, sent: View) -> View:
         """Return the view after ME has delivered the copy; `sent` is the view just after its send."""
-        past, awaited = _combined(larger, self.past, sent.past), _combined(larger, self.awaited, sent.awaited)
+        past, awaited = _combine(maximum, self.past, sent.past), _combine(maximum, self.awaited, sent.awaited)
 
         def here(k: Term) -> Term:
-            return ite(eq(k, SENDER), larger(self.past.seen(k, ME), NUMBER), self.past.seen(k, ME))
+            return ite(eq(k, SENDER), maximum(self.past.seen(k, ME), NUMBER), self.past.seen(k, ME))
 
         return View(
             past._replace(seen=lambda k, d: ite(eq(d, ME), here(k), past.seen(k, d))),
             awaited._replace(
                 seen=lambda k, d: ite(eq(d, ME), arithmetic("min", here(k), awaited.known(k)), awaited.seen(k, d))
             ),
-            lambda k: larger(self.events(k), sent.events(k)),
-            lambda k, t, d: or_(self.delivered(k, t, d), sent.delivered(k, t, d), and_(_is(SENDER, k, t), eq(d, ME))),
+            lambda k: maximum(self.events(k), sent.events(k)),
+            lambda k, t, d: or_(
+                self.delivered(k, t, d), sent.delivered(k, t, d), and_(_is_current_message(SENDER, k, t), eq(d, ME))
+            ),
         ).after_event(ME)
 
     def axioms(self) -> Iterator[Term]:
@@ -158,7 +160,7 @@ class View(NamedTuple):
         yield forall([k, d], ite(eq(k, d), eq(seen(k, d), known(k)), is_message))
         yield forall([k, d], le(self.awaited.seen(k, d), seen(k, d)))
         yield forall([k], le(ZERO, self.events(k)))
-        yield forall([k, t, d], implies(self.delivered(k, t, d), self.past.goes(k, t, d)))
+        yield forall([k, t, d], implies(self.delivered(k, t, d), self.past.has_message_to(k, t, d)))
         happened = le(u, self.events(q))
         yield forall([q, u, k, t], implies(and_(happened, DEPENDS(q, u, k, t)), le(t, known(k))))
         yield forall([q, u, k], implies(happened, le(HIGHEST(q, u, k), known(k))))
@@ -166,11 +168,11 @@ class View(NamedTuple):
         yield forall([q, u, k], implies(within(u, known(q)), le(CLOCK(q, u, k), known(k))))
 
 
-def _is(sender: Term, k: Term, t: Term) -> Term:
+def _is_current_message(sender: Term, k: Term, t: Term) -> Term:
     return and_(eq(k, sender), eq(t, NUMBER))
 
 
-def symbols_of(holder: str) -> list[Symbol]:
+def view_symbols(holder: str) -> list[Symbol]:
     """Return the uninterpreted functions for the view of a state, or of a copy."""
     sizes = {"known": 1, "last seen": 2, "waited for": 2}
     sizes |= {f"awaited and {name}": size for name, size in sizes.items()} | {"events": 1}
@@ -178,48 +180,48 @@ def symbols_of(holder: str) -> list[Symbol]:
     return [*counters, Symbol(f"delivered of {holder}", DEST.takes, BOOL)]
 
 
-def _view(functions: Sequence[Any]) -> View:
-    return View(Part(*functions[:3]), Part(*functions[3:6]), *functions[6:])
+def _build_view(functions: Sequence[Any]) -> View:
+    return View(PastCounters(*functions[:3]), PastCounters(*functions[3:6]), *functions[6:])
 
 
-HERE, COPY = _view(symbols_of(STATE)), _view(symbols_of(CONTROL))
-VIEWS = {STATE: HERE, CONTROL: COPY}
+STATE_VIEW, COPY_VIEW = _build_view(view_symbols(STATE)), _build_view(view_symbols(CONTROL))
+VIEWS = {STATE: STATE_VIEW, CONTROL: COPY_VIEW}
 
 
-def _becoming(holder: str, view: View) -> dict[Symbol, Term]:
-    return {symbol: field(*symbol.axes) for symbol, field in zip(symbols_of(holder), view.functions, strict=True)}
+def _define_view(holder: str, view: View) -> dict[Symbol, Term]:
+    return {symbol: field(*symbol.axes) for symbol, field in zip(view_symbols(holder), view.functions, strict=True)}
 
 
-def after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
+def views_after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
     """Define the view of ME after a step, and that of a copy that it sends, in terms of the views before."""
     if step == "start":
-        return {symbol: ZERO if symbol.sort == INT else FALSE for symbol in symbols_of(STATE)}
+        return {symbol: ZERO if symbol.sort == INT else FALSE for symbol in view_symbols(STATE)}
     if step == "internal":
-        return _becoming(STATE, HERE.after_barrier(barriers.internal).after_event(ME))
+        return _define_view(STATE, STATE_VIEW.after_barrier(barriers.internal).after_event(ME))
     if step == "receive":
-        sent = COPY.after_send(SENDER).after_barrier(and_(IS_BARRIER, constant(barriers.at_receiver)))
-        return _becoming(STATE, HERE.after_delivery(sent))
-    copy = HERE.after_barrier(barriers.send)
+        sent = COPY_VIEW.after_send(SENDER).after_barrier(and_(IS_BARRIER, constant(barriers.at_receiver)))
+        return _define_view(STATE, STATE_VIEW.after_delivery(sent))
+    copy = STATE_VIEW.after_barrier(barriers.send)
     state = copy.after_send(ME).after_barrier(and_(barriers.send, constant(barriers.at_sender)))
-    about_send = {CHOSEN.data: DEPENDS_ON, IS_BARRIER.data: barriers.send}
-    return _becoming(STATE, state) | _becoming(CONTROL, copy) | about_send
+    about_send = {COPY_DEPENDS_ON.data: DEPENDS_ON, IS_BARRIER.data: barriers.send}
+    return _define_view(STATE, state) | _define_view(CONTROL, copy) | about_send
 
 
-def dependencies(step: str) -> list[Term]:
+def dependency_axioms(step: str) -> list[Term]:
     """Return axioms: the step's event depends on event DEPENDS_ON of ME and, for a delivery, on the copy's send."""
     sender = {"send": ME, "receive": SENDER}.get(step)
-    sources = [(ME, DEPENDS_ON), *[(SENDER, CHOSEN)] * (step == "receive")]
-    return _event((ME, shifted(HERE.events(ME), 1)), sources, sender)
+    sources = [(ME, DEPENDS_ON), *[(SENDER, COPY_DEPENDS_ON)] * (step == "receive")]
+    return _event_axioms((ME, plus(STATE_VIEW.events(ME), 1)), sources, sender)
 
 
-def _event(event: tuple[Term, Term], sources: list[tuple[Term, Term]], sender: Term | None) -> list[Term]:
+def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], sender: Term | None) -> list[Term]:
     own = eq(k, sender) if sender else FALSE
     depends, top, top_to = and_(own, eq(t, NUMBER)), ite(own, NUMBER, ZERO), ZERO
     if sender:
         top_to = ite(and_(own, DEST(sender, NUMBER, d)), NUMBER, ZERO)
     for source in sources:
         depends = or_(depends, DEPENDS(*source, k, t))
-        top, top_to = larger(top, HIGHEST(*source, k)), larger(top_to, HIGHEST_TO(*source, k, d))
+        top, top_to = maximum(top, HIGHEST(*source, k)), maximum(top_to, HIGHEST_TO(*source, k, d))
     return [
         forall([u, k, t], implies(and_(le(u, event[1]), le(event[1], u)), eq(DEPENDS(event[0], u, k, t), depends))),
         forall([k], eq(HIGHEST(*event, k), top)),
@@ -232,23 +234,23 @@ def _up_to_seen(delivered: Symbol, seen: Function) -> Term:
     return and_(DEST(k, t, d), le(t, seen(*message, k, d)))
 
 
-IN_ORDER = {
+FIFO_DEFINITIONS = {
     DELIVERED_BEFORE: _up_to_seen(DELIVERED_BEFORE, lambda *at: SEEN_BEFORE(*at)),
-    **{symbols_of(h)[-1]: _up_to_seen(symbols_of(h)[-1], view.past.seen) for h, view in VIEWS.items()},
+    **{view_symbols(h)[-1]: _up_to_seen(view_symbols(h)[-1], view.past.seen) for h, view in VIEWS.items()},
 }
 """Definitions of the delivered messages, valid while each process delivers each sender's messages in order."""
-IN_TURN = le(LATEST(SENDER, COPY.past.known(SENDER), ME), HERE.past.seen(SENDER, ME))
+IN_FIFO_ORDER = le(LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME), STATE_VIEW.past.seen(SENDER, ME))
 """Under FIFO delivery: ME has delivered the sender's earlier messages to it."""
 
 
-def has_all(count: Function) -> Term:
+def has_delivered_up_to(count: Function) -> Term:
     """Under FIFO delivery: ME has delivered its messages among the first count(k) of each k but the sender."""
-    return forall([k], or_(eq(k, SENDER), le(LATEST(k, count(k), ME), HERE.past.seen(k, ME))))
+    return forall([k], or_(eq(k, SENDER), le(LATEST(k, count(k), ME), STATE_VIEW.past.seen(k, ME))))
 
 
 def missing(k: Term, t: Term) -> Term:
     """Return the formula "k.t goes to ME and is not delivered there"."""
-    return and_(DEST(k, t, ME), not_(HERE.delivered(k, t, ME)))
+    return and_(DEST(k, t, ME), not_(STATE_VIEW.delivered(k, t, ME)))
 
 
 def last_missing(k: Term, t: Term) -> Term:
@@ -257,10 +259,12 @@ def last_missing(k: Term, t: Term) -> Term:
     Such a message exists if an awaited message is missing and every copy so far has waited for its awaited messages and
     for FIFO order: a past is finite, so some missing message is a last one.
     """
-    return and_(missing(k, t), COPY.awaited.outstanding(k, t, ME), eq(t, LATEST(k, COPY.awaited.known(k), ME)))
+    return and_(
+        missing(k, t), COPY_VIEW.awaited.outstanding(k, t, ME), eq(t, LATEST(k, COPY_VIEW.awaited.known(k), ME))
+    )
 
 
-def axioms(step: str, load: str) -> list[Term]:
+def weak_axioms(step: str, load: str) -> list[Term]:
     """Return the axioms for a step of ME: `start`, `send` of its message NUMBER, `receive` (a copy to ME is not yet
     delivered), or an `internal` event."""
     top, top_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
@@ -271,16 +275,16 @@ def axioms(step: str, load: str) -> list[Term]:
         forall([q, u, k, t, d], implies(and_(DEPENDS(q, u, k, t), DEST(k, t, d)), le(t, top_to))),
         forall([q, u, k], or_(eq(top, ZERO), and_(lt(ZERO, u), lt(ZERO, top)))),
         forall([q, u, k, d], or_(eq(top_to, ZERO), and_(lt(ZERO, u), DEST(k, top_to, d)))),
-        forall([q, u], implies(lt(ZERO, u), eq(CLOCK(q, u, q), shifted(u, -1)))),
-        *(HERE.axioms() if step != "start" else ()),
+        forall([q, u], implies(lt(ZERO, u), eq(CLOCK(q, u, q), plus(u, -1)))),
+        *(STATE_VIEW.axioms() if step != "start" else ()),
     ]
     if step not in ("send", "receive"):
         return found
-    sender, before = (ME, HERE) if step == "send" else (SENDER, COPY)
-    earlier = AMOUNT(sender, before.past.known(sender), d)
+    sender, before = (ME, STATE_VIEW) if step == "send" else (SENDER, COPY_VIEW)
+    earlier = COUNT_TO(sender, before.past.known(sender), d)
     found += [
-        eq(NUMBER, shifted(before.past.known(sender), 1)),
-        forall([d], eq(AMOUNT(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), shifted(earlier, 1), earlier))),
+        eq(NUMBER, plus(before.past.known(sender), 1)),
+        forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(earlier, 1), earlier))),
         forall([k], eq(CLOCK(sender, NUMBER, k), before.past.known(k))),
         forall([k, d], eq(SEEN_BEFORE(sender, NUMBER, k, d), before.past.seen(k, d))),
         forall([k, t, d], eq(DELIVERED_BEFORE(sender, NUMBER, k, t, d), before.delivered(k, t, d))),
@@ -289,14 +293,14 @@ def axioms(step: str, load: str) -> list[Term]:
         return [*found, exists([d], DEST(ME, NUMBER, d))]
     return [
         *found,
-        *COPY.axioms(),
-        *_event((SENDER, shifted(COPY.events(SENDER), 1)), [(SENDER, CHOSEN)], SENDER),
+        *COPY_VIEW.axioms(),
+        *_event_axioms((SENDER, plus(COPY_VIEW.events(SENDER), 1)), [(SENDER, COPY_DEPENDS_ON)], SENDER),
         DEST(SENDER, NUMBER, ME),
-        not_(HERE.delivered(SENDER, NUMBER, ME)),
-        and_(le(ZERO, CHOSEN), le(CHOSEN, COPY.events(SENDER))),
-        le(COPY.past.known(ME), HERE.past.known(ME)),
-        le(COPY.events(ME), HERE.events(ME)),
-        forall([k], le(COPY.past.seen(k, ME), HERE.past.seen(k, ME))),
-        forall([k, t], implies(COPY.delivered(k, t, ME), HERE.delivered(k, t, ME))),
-        implies(IS_BARRIER, forall([k], eq(COPY.awaited.known(k), COPY.past.known(k)))),
+        not_(STATE_VIEW.delivered(SENDER, NUMBER, ME)),
+        and_(le(ZERO, COPY_DEPENDS_ON), le(COPY_DEPENDS_ON, COPY_VIEW.events(SENDER))),
+        le(COPY_VIEW.past.known(ME), STATE_VIEW.past.known(ME)),
+        le(COPY_VIEW.events(ME), STATE_VIEW.events(ME)),
+        forall([k], le(COPY_VIEW.past.seen(k, ME), STATE_VIEW.past.seen(k, ME))),
+        forall([k, t], implies(COPY_VIEW.delivered(k, t, ME), STATE_VIEW.delivered(k, t, ME))),
+        implies(IS_BARRIER, forall([k], eq(COPY_VIEW.awaited.known(k), COPY_VIEW.past.known(k)))),
     ]

@@ -7,12 +7,12 @@ from precede.models import Model
 from ...history import Sent
 from ..lifting import terms as f
 from ..lifting import values as v
-from ..lifting.algorithm import DEST, message
-from ..lifting.scopes import Method
+from ..lifting.algorithm import DEST, symbolic_message
+from ..lifting.scopes import BoundMethod
 from ..lifting.terms import INT, PROCESS
-from ..lifting.values import Branch, Many, Outside, Row, Value
+from ..lifting.values import Branch, SymCollection, SymTuple, Unsupported, Value
 from .clocks import CLOCK, within
-from .stated import WithPasts, facts_where
+from .stated import PropertyInterpreter, facts_where
 from .weak_pasts import DELIVERED_BEFORE, VIEWS, Function
 
 
@@ -24,43 +24,43 @@ class Events:
     """A placeholder for the untranslated parts of a past or a Sent, so that comparing them is rejected."""
 
 
-def _past(known: Function, delivered: Function) -> Row:
-    return Row(Past, (v.vector(tuple, known), facts_where(delivered), Events))
+def _symbolic_past(known: Function, delivered: Function) -> SymTuple:
+    return SymTuple(Past, (v.vector(tuple, known), facts_where(delivered), Events))
 
 
-class WithWeakPasts(WithPasts):
+class WeakPropertyInterpreter(PropertyInterpreter):
     """Supports `sent`, `delivered`, `to` and `delivered_at`, also on the past of each message in `sent`."""
 
     def __init__(self, model: Model) -> None:
         super().__init__()
         self._depends_on = Events if model.semantic else None
 
-    def past(self, holder: str) -> Row:
+    def past(self, holder: str) -> SymTuple:
         """Return the symbolic past of a state, or of a copy."""
-        return _past(VIEWS[holder].past.known, VIEWS[holder].delivered)
+        return _symbolic_past(VIEWS[holder].past.known, VIEWS[holder].delivered)
 
     def attribute(self, owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""
         if v.is_a(owner, Sent) and name == "depends_on" and self._depends_on:
-            raise Outside("depends_on of a message is read", "judge this property with `precede check`")
+            raise Unsupported("depends_on of a message is read", "judge this property with `precede check`")
         if not v.is_a(owner, Past):
             return super().attribute(owner, name)
         counts, delivered, _ = owner.items
         if name == "sent":
             k, t = f.fresh(PROCESS), f.fresh(INT)
-            before = _past(lambda q: CLOCK(k, t, q), lambda *at: DELIVERED_BEFORE(k, t, *at))
-            sent = Row(Sent, (message(k, t), before, self._depends_on, f.ZERO))
-            return Many(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
+            before = _symbolic_past(lambda q: CLOCK(k, t, q), lambda *at: DELIVERED_BEFORE(k, t, *at))
+            sent = SymTuple(Sent, (symbolic_message(k, t), before, self._depends_on, f.ZERO))
+            return SymCollection(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
         if name in ("delivered", "to", "delivered_at"):
-            return delivered if name == "delivered" else Method(name, owner)
-        raise Outside(f"{name} of a past is read", "without causal order, use sent, delivered, to and delivered_at")
+            return delivered if name == "delivered" else BoundMethod(name, owner)
+        raise Unsupported(f"{name} of a past is read", "without causal order, use sent, delivered, to and delivered_at")
 
-    def method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+    def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate `value.name(*args, **keywords)`."""
         if not v.is_a(value, Past) or keywords or len(args) != 1:
-            return super().method(value, name, args, keywords)
+            return super().call_method(value, name, args, keywords)
         counts, pairs, _ = value.items
         if name == "to":
             pairs = facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, counts.at(k))))
-        there = v.where(pairs, lambda fact: v.equal(fact.items[1], args[0]))
-        return Many(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))
+        there = v.filter_branches(pairs, lambda fact: v.equal(fact.items[1], args[0]))
+        return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))

@@ -12,13 +12,13 @@ from weakref import WeakKeyDictionary, WeakSet
 
 from precede.models import Model
 
-from ...identity import identical
+from ...identity import is_identical
 from .classes import is_generated
-from .preconditions import components, confusable, require_hashable
-from .scopes import lifted
-from .values import Outside, Row, Value, pair
+from .preconditions import are_confusable, components, require_hashable
+from .scopes import to_symbolic
+from .values import SymTuple, Unsupported, Value, tuple_of
 
-_arguments: WeakKeyDictionary[Any, dict[object, Row]] = WeakKeyDictionary()
+_arguments: WeakKeyDictionary[Any, dict[object, SymTuple]] = WeakKeyDictionary()
 """For each cached function, one argument list of each type signature. Like the cache, it outlives a call."""
 _checked: WeakSet[Any] = WeakSet()
 """The functions whose cached results were compared with their code during this translation."""
@@ -29,7 +29,7 @@ def forget_checked_caches() -> None:
     _checked.clear()
 
 
-def require_cacheable(function: Any, arguments: Row) -> None:
+def require_cacheable(function: Any, arguments: SymTuple) -> None:
     """Raise Outside unless a cached function returns for these arguments what it would return without its cache."""
     for argument in arguments.items:
         if not isinstance(argument, FunctionType | BuiltinFunctionType | Model):
@@ -38,29 +38,29 @@ def require_cacheable(function: Any, arguments: Row) -> None:
         _require_current(function)
         _checked.add(function)
     key = _record_key(function, arguments)
-    if any(confusable(key, other) for other in list(_arguments[function].values())):
-        raise Outside(f"the cache of {function.__name__} may confuse equal values of two types", "remove the cache")
+    if any(are_confusable(key, other) for other in list(_arguments[function].values())):
+        raise Unsupported(f"the cache of {function.__name__} may confuse equal values of two types", "remove the cache")
 
 
-def _record_key(function: Any, arguments: Row) -> Row:
+def _record_key(function: Any, arguments: SymTuple) -> SymTuple:
     """Record and return the arguments as the cache compares them."""
-    key = pair(*(_fields_of(x) if isinstance(x, Model) else x for x in arguments.items))
+    key = tuple_of(*(_fields_of(x) if isinstance(x, Model) else x for x in arguments.items))
     signature = tuple(getattr(x, "kind", None) or getattr(x, "sort", None) for x in components(key))
     _arguments.setdefault(function, {})[signature] = key
     return key
 
 
-def _fields_of(model: Model) -> Row:
+def _fields_of(model: Model) -> SymTuple:
     owner: Any = next(base for base in type(model).__mro__ if "__eq__" in vars(base))
     compared = [field.name for field in fields(owner) if field.compare] if is_generated(owner, "__eq__") else None
     if compared is None or not vars(model).keys() <= set(compared):
-        raise Outside("a cache may ignore an attribute of the model", "remove the cache")
-    return Row(type(model), tuple(_lifted_or_none(getattr(model, name)) for name in compared))
+        raise Unsupported("a cache may ignore an attribute of the model", "remove the cache")
+    return SymTuple(type(model), tuple(_lifted_or_none(getattr(model, name)) for name in compared))
 
 
 def _lifted_or_none(value: Any) -> Value:
-    with suppress(Outside):  # translated code cannot read such a value
-        return _fields_of(value) if isinstance(value, Model) else lifted(value)
+    with suppress(Unsupported):  # translated code cannot read such a value
+        return _fields_of(value) if isinstance(value, Model) else to_symbolic(value)
     return None
 
 
@@ -69,16 +69,16 @@ def _require_current(function: Any) -> None:
     samples = {}
     for args, keywords in _cached_calls(function):
         try:
-            is_current = identical(function(*args, **keywords), function.__wrapped__(*args, **keywords))
+            is_current = is_identical(function(*args, **keywords), function.__wrapped__(*args, **keywords))
         except Exception:
             is_current = False
         if not is_current:
             what = f"the cache of {function.__name__} holds a result that its code does not return"
-            raise Outside(what, "remove the cache")
+            raise Unsupported(what, "remove the cache")
         values = (*args, *keywords.values())
         samples[tuple(map(type, values))] = values
     for values in samples.values():
-        _record_key(function, pair(*map(_lifted_or_none, values)))
+        _record_key(function, tuple_of(*map(_lifted_or_none, values)))
 
 
 def _cached_calls(function: Any) -> Iterator[tuple[tuple[Any, ...], dict[str, Any]]]:

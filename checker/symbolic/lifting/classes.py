@@ -10,9 +10,9 @@ from functools import cache
 from types import FunctionType, MemberDescriptorType
 from typing import Any
 
-from .outside import Outside
+from .outside import Unsupported
 
-CACHED = type(cache(len))
+CACHED_FUNCTION = type(cache(len))
 """The type of a function under `functools.cache` or `lru_cache`."""
 FORMATTERS = ("__repr__", "__str__")
 """The only special methods that a record or an Enum may define. They are executed when a value is formatted."""
@@ -60,11 +60,11 @@ def is_record(kind: Any) -> bool:
     else:
         return False
     if type(kind) is not type:
-        raise Outside(f"{kind.__name__} has a metaclass", _PLAIN)
+        raise Unsupported(f"{kind.__name__} has a metaclass", _PLAIN)
     for base in (base for base in kind.__mro__ if base not in (tuple, object)):
         for name in vars(base):
             if (_is_special(name) or name in ("_replace", "_make")) and not is_generated(base, name):
-                raise Outside(f"{kind.__name__} defines {name}", _PLAIN)
+                raise Unsupported(f"{kind.__name__} defines {name}", _PLAIN)
     return True
 
 
@@ -73,20 +73,20 @@ def _check_dataclass(kind: Any) -> None:
     plain = options and options.frozen and options.eq and options.init and not issubclass(kind, tuple)
     stored = {f.name for f in fields if f.init and f.compare}
     if not plain or len(stored) != len(fields) or stored != inspect.signature(kind).parameters.keys():
-        raise Outside(f"{kind.__name__} is no plain frozen dataclass", "use a NamedTuple")
+        raise Unsupported(f"{kind.__name__} is no plain frozen dataclass", "use a NamedTuple")
     for field in fields:
         member = inspect.getattr_static(kind, field.name, None)
         if is_descriptor(member) and not (type(member) is MemberDescriptorType and member.__name__ == field.name):
-            raise Outside(f"the field {field.name} of {kind.__name__} is a descriptor", _PLAIN)
+            raise Unsupported(f"the field {field.name} of {kind.__name__} is a descriptor", _PLAIN)
 
 
 def _check_named_tuple(kind: Any) -> None:
     if tuple(inspect.signature(kind).parameters) != kind._fields:
-        raise Outside(f"{kind.__name__} is no plain named tuple", _PLAIN)
+        raise Unsupported(f"{kind.__name__} is no plain named tuple", _PLAIN)
     for index, name in enumerate(kind._fields):
         member: Any = inspect.getattr_static(kind, name, None)
         if type(member) is not type(vars(_TUPLE)["field"]) or member.__reduce__()[1][0] != index:
-            raise Outside(f"{kind.__name__} hides its field {name}", _PLAIN)
+            raise Unsupported(f"{kind.__name__} hides its field {name}", _PLAIN)
 
 
 def is_plain_enum(kind: Any) -> bool:

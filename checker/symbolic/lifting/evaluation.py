@@ -11,24 +11,24 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
-from .groups import MEMBER, bits
+from .groups import MEMBER, to_bitmask
 from .terms import (
     BOOL,
-    COUNT,
-    FIRST,
+    FIRST_PROCESS,
     GROUP,
     INT,
-    NUMBERED,
     PROCESS,
+    PROCESS_COUNT,
+    PROCESS_OF,
     RANK,
     TRUE,
     Binder,
     Symbol,
     Term,
-    contenders,
-    rebuilt,
+    maximum_candidates,
+    with_args,
 )
-from .witnesses import witnesses
+from .witnesses import compile_enumerator
 
 Tables = dict[Symbol, dict[tuple[int, ...], int]]
 """The values of functions by their arguments; a missing value is 0 or False."""
@@ -37,41 +37,46 @@ OPERATORS = {
     "+": operator.add, "-": operator.sub, "*": operator.mul, "div": operator.floordiv, "mod": operator.mod,
     "max": max, "min": min, "=": operator.eq, "<=": operator.le,
 }  # fmt: skip
-_COMBINED: dict[str, Any] = {"exists": any, "sum": sum, "group": bits, "greatest": lambda items: max(items, default=0)}
+_REDUCERS: dict[str, Any] = {
+    "exists": any,
+    "sum": sum,
+    "group": to_bitmask,
+    "greatest": lambda items: max(items, default=0),
+}
 _EMPTY: dict[tuple[int, ...], int] = {}
 
 
-class World:
+class Interpretation:
     """A finite interpretation: values for functions and variables. Integer quantifiers range over `numbers`."""
 
     def __init__(self, processes: int, numbers: Sequence[int], tables: Tables, variables: Mapping[Term, int]) -> None:
         everyone = range(1, processes + 1)
         self.domains: dict[str, Sequence[int]] = {PROCESS: everyone, INT: numbers, BOOL: (False, True)}
         self.domains[GROUP] = range(2**processes)
-        self.tables: Tables = {**tables, RANK: {(p,): p for p in everyone}, COUNT.data: {(): processes}}
-        self.tables[FIRST.data] = {(): 1}
+        self.tables: Tables = {**tables, RANK: {(p,): p for p in everyone}, PROCESS_COUNT.data: {(): processes}}
+        self.tables[FIRST_PROCESS.data] = {(): 1}
         self.variables = dict(variables)
-        self.remembered: dict[Any, int] = {}
+        self.cache: dict[Any, int] = {}
 
-    def value(self, term: Term, more: Mapping[Term, int] | None = None) -> Any:
+    def evaluate(self, term: Term, more: Mapping[Term, int] | None = None) -> Any:
         """Evaluate a term; `more` has values for further variables."""
-        return compiled(term)(self, {**self.variables, **more} if more else self.variables)
+        return compile_term(term)(self, {**self.variables, **more} if more else self.variables)
 
 
-Compiled = Callable[[World, dict[Term, int]], Any]
+Compiled = Callable[[Interpretation, dict[Term, int]], Any]
 
 
 @lru_cache(maxsize=50_000)
-def compiled(term: Term) -> Compiled:
+def compile_term(term: Term) -> Compiled:
     """Compile a term to a function of an interpretation and of the values of its variables."""
-    op, data, parts = term.op, term.data, [compiled(a) for a in term.args]
+    op, data, parts = term.op, term.data, [compile_term(a) for a in term.args]
     if op == "const":
         return lambda w, v: data
     if op == "var":
         return lambda w, v: v[term]
     if data == MEMBER:
         return lambda w, v: bool(parts[0](w, v) >> (parts[1](w, v) - 1) & 1)
-    if data == NUMBERED:
+    if data == PROCESS_OF:
         return lambda w, v: x if (x := parts[0](w, v)) in w.domains[PROCESS] else 1
     if op == "apply":
         if len(parts) > 1 and all(a.op == "var" for a in term.args):
@@ -79,9 +84,9 @@ def compiled(term: Term) -> Compiled:
             return lambda w, v: w.tables.get(data, _EMPTY).get(key(v), 0)
         return lambda w, v: w.tables.get(data, _EMPTY).get(tuple([p(w, v) for p in parts]), 0)
     if isinstance(data, Binder):
-        return _quantifier(term, parts)
+        return _compile_binder(term, parts)
     if op in ("and", "or"):
-        return _junction(op, parts)
+        return _compile_connective(op, parts)
     a, b, c = (*parts, *parts, *parts)[:3]
     if op == "not":
         return lambda w, v: not a(w, v)
@@ -91,35 +96,40 @@ def compiled(term: Term) -> Compiled:
     return lambda w, v: function(a(w, v), b(w, v))
 
 
-def _junction(op: str, parts: list[Compiled]) -> Compiled:
+def _compile_connective(op: str, parts: list[Compiled]) -> Compiled:
     if len(parts) == 1:
         return parts[0]
-    a, b = parts[0], _junction(op, parts[1:])
+    a, b = parts[0], _compile_connective(op, parts[1:])
     return (lambda w, v: a(w, v) and b(w, v)) if op == "and" else (lambda w, v: a(w, v) or b(w, v))
 
 
-def _quantifier(term: Term, parts: list[Compiled]) -> Compiled:
+def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
     op, binder = term.op, term.data
     whole = (binder.bound, TRUE, binder.body) if op == "sum" else (binder.bound, binder.body, TRUE)
     whole = (*whole[:2], binder.bound[0]) if op == "group" else whole
-    found = contenders(rebuilt(term, binder.params)) if op == "greatest" else [whole]
+    found = maximum_candidates(with_args(term, binder.params)) if op == "greatest" else [whole]
     cases = [
-        ((*binder.params, *bound), witnesses(bound, test, compiled), compiled(test), compiled(item))
+        (
+            (*binder.params, *bound),
+            compile_enumerator(bound, test, compile_term),
+            compile_term(test),
+            compile_term(item),
+        )
         for bound, test, item in found
     ]
 
-    def hits(w: World, args: tuple[int, ...]) -> Iterator[int]:
+    def hits(w: Interpretation, args: tuple[int, ...]) -> Iterator[int]:
         for names, choices, test, item in cases:
             for choice in choices(w, dict(zip(names, args, strict=False))):
                 inside = dict(zip(names, args + choice))  # noqa: B905 (the innermost loop)
                 if test(w, inside):
                     yield item(w, inside)
 
-    def value(w: World, v: dict[Term, int]) -> int:
+    def value(w: Interpretation, v: dict[Term, int]) -> int:
         args = tuple([p(w, v) for p in parts])
         key = op, binder, args
-        if key not in w.remembered:
-            w.remembered[key] = _COMBINED[op](hits(w, args))
-        return w.remembered[key]
+        if key not in w.cache:
+            w.cache[key] = _REDUCERS[op](hits(w, args))
+        return w.cache[key]
 
     return value

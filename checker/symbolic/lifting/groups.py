@@ -14,12 +14,12 @@ DEST = Symbol("dest", (PROCESS, INT, PROCESS), BOOL)
 """dest(k, t, d): message t of process k goes to d."""
 MEMBER = Symbol("member", (GROUP, PROCESS), BOOL)
 _K, _T, _P = t.fresh(PROCESS), t.fresh(INT), t.fresh(PROCESS)
-_OF_MESSAGE = t.binding("group", GROUP, [_P], t.or_(DEST(_K, _T, _P), t.eq(_P, _K)))
+_MESSAGE_GROUP = t.make_binder("group", GROUP, [_P], t.or_(DEST(_K, _T, _P), t.eq(_P, _K)))
 
 
-def group_of(sender: Term, number: Term) -> Term:
+def message_group(sender: Term, number: Term) -> Term:
     """Return the group of a message: its sender and its destinations."""
-    return t.substitute(_OF_MESSAGE, {_K: sender, _T: number})
+    return t.substitute(_MESSAGE_GROUP, {_K: sender, _T: number})
 
 
 def group(p: Term, test: Term) -> Term:
@@ -28,17 +28,17 @@ def group(p: Term, test: Term) -> Term:
         return test.args[0]
     for goes, is_sender in (test.args, test.args[::-1]) if test.op == "or" and len(test.args) == 2 else ():
         if goes.data == DEST and goes.args[2] is p and is_sender in (t.eq(p, goes.args[0]), t.eq(goes.args[0], p)):
-            found = group_of(*goes.args[:2])  # one term, however the model writes it
+            found = message_group(*goes.args[:2])  # one term, however the model writes it
             if p not in found.free:
                 return found
-    return t.binding("group", GROUP, [p], test)
+    return t.make_binder("group", GROUP, [p], test)
 
 
-def bits(processes: Iterable[int]) -> int:
+def to_bitmask(processes: Iterable[int]) -> int:
     """Encode a set of processes as a concrete group."""
     return sum(1 << (p - 1) for p in set(processes))
 
 
-def members(group_bits: int) -> frozenset[int]:
+def from_bitmask(group_bits: int) -> frozenset[int]:
     """Return the processes of a concrete group."""
     return frozenset(p + 1 for p in range(group_bits.bit_length()) if group_bits >> p & 1)

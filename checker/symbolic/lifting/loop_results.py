@@ -15,12 +15,12 @@ from . import values as v
 from .algorithm import ME, NUMBER, SENDER, STATE
 from .protocol import FROM
 from .terms import Symbol, Term
-from .values import Branch, Many, Outside, Value
-from .variables import free_in, marked, symbols_in
+from .values import Branch, SymCollection, Unsupported, Value
+from .variables import free_variables, repeat_with_marker, symbols_in
 
-LOCAL, MARK = "loop variable ", "loop result "
+VARIABLE_PREFIX, RESULT_PREFIX = "loop variable ", "loop result "
 """Prefixes of the symbols for a variable after any number of iterations, and for a list of results."""
-IN_ORDER = "append each message or packet to one list, and put that list into the Step"
+ORDER_ADVICE = "append each message or packet to one list, and put that list into the Step"
 
 
 class ResultLists:
@@ -31,38 +31,45 @@ class ResultLists:
 
     def abstract(self, added: Branch, path: int) -> Branch:
         """Return the items that any number of iterations append, if each takes this path through the loop's body."""
-        free, repeated = free_in(Many(object, (added,))), marked(added._replace(test=t.TRUE), f"{MARK}{path}")
+        free, repeated = (
+            free_variables(SymCollection(object, (added,))),
+            repeat_with_marker(added._replace(test=t.TRUE), f"{RESULT_PREFIX}{path}"),
+        )
 
         @cache
         def hide(term: Term) -> Term:
-            varies = any(symbol.name.startswith((STATE, LOCAL, MARK)) for symbol in term.symbols)
+            varies = any(symbol.name.startswith((STATE, VARIABLE_PREFIX, RESULT_PREFIX)) for symbol in term.symbols)
             if not varies and term.free.keys() & free <= {ME, SENDER, NUMBER, FROM}:
                 return term
             if process := t.as_process(term):
-                return t.shifted(t.RANK(hide(process[0])), process[1])
+                return t.plus(t.RANK(hide(process[0])), process[1])
             args = (repeated.bound[0], *(x for x in term.free if x not in free))
-            symbol = Symbol(f"{MARK}item {len(self._definitions)}", tuple(x.sort for x in args), term.sort)
+            symbol = Symbol(f"{RESULT_PREFIX}item {len(self._definitions)}", tuple(x.sort for x in args), term.sort)
             self._definitions[symbol] = t.substitute(term, dict(zip(args, symbol.axes, strict=True)))
             return symbol(*args)
 
-        return repeated._replace(test=t.and_(repeated.test, hide(added.test)), item=v.mapped(added.item, hide))
+        return repeated._replace(test=t.and_(repeated.test, hide(added.test)), item=v.map_terms(added.item, hide))
 
-    def by_iteration(self, results: Value, paths: int) -> list[Many]:
+    def by_iteration(self, results: Value, paths: int) -> list[SymCollection]:
         """Return the packets or the messages of the Step that each path through the body adds. Raises Outside."""
         found, order = [list[Branch]() for _ in range(2 * paths)], []
         for branch in v.branches(results):
             parts = t.conjuncts(branch.test)
-            mark = next((x for x in parts if x.op == "apply" and x.data.name.removeprefix(MARK).isdigit()), None)
-            rest = v.pair(t.and_(*(x for x in parts if x is not mark)), branch.item)
-            hidden = [symbol for symbol in symbols_in(rest) if symbol.name.startswith((MARK, LOCAL))]
-            for read in (read for term in v.terms_of(rest) for read in t.applications(term, hidden)):
+            mark = next(
+                (x for x in parts if x.op == "apply" and x.data.name.removeprefix(RESULT_PREFIX).isdigit()), None
+            )
+            rest = v.tuple_of(t.and_(*(x for x in parts if x is not mark)), branch.item)
+            hidden = [symbol for symbol in symbols_in(rest) if symbol.name.startswith((RESULT_PREFIX, VARIABLE_PREFIX))]
+            for read in (read for term in v.terms_of(rest) for read in t.find_applications(term, hidden)):
                 if not mark or read.data not in self._definitions or read.args[:1] != mark.args:
-                    raise Outside("what the step transmits or delivers depends on several turns of the loop", IN_ORDER)
-            path = int(mark.data.name.removeprefix(MARK)) if mark else -1
+                    raise Unsupported(
+                        "what the step transmits or delivers depends on several turns of the loop", ORDER_ADVICE
+                    )
+            path = int(mark.data.name.removeprefix(RESULT_PREFIX)) if mark else -1
             order += [] if v.is_a(branch.item, Signal) else [path if branch.ahead or not mark else -2]
             if mark:
-                test, item = v.mapped(rest, partial(t.expand, definitions=self._definitions)).items
+                test, item = v.map_terms(rest, partial(t.expand, definitions=self._definitions)).items
                 found[path].append(Branch(tuple(x for x in branch.bound if x not in mark.args), test, item))
         if order != sorted(order) or -2 in order:
-            raise Outside("the results of the loop are put into another order", IN_ORDER)
-        return [Many(tuple, tuple(some)) for some in found[:paths]]
+            raise Unsupported("the results of the loop are put into another order", ORDER_ADVICE)
+        return [SymCollection(tuple, tuple(some)) for some in found[:paths]]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ...errors import SpecificationError
 
 
-class Outside(SpecificationError):
+class Unsupported(SpecificationError):
     """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source `location`."""
 
     def __init__(self, what: str, instead: str = "proofs/README.md lists what is understood") -> None:
@@ -13,7 +13,7 @@ class Outside(SpecificationError):
         self.what, self.instead = what, instead
         self.place: tuple[str, int] | None = None
 
-    def at(self, place: tuple[str, int]) -> Outside:
+    def at(self, place: tuple[str, int]) -> Unsupported:
         """Set the file and the line, unless they are already set, and return this error."""
         self.place = self.place or place
         return self

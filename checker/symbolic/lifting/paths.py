@@ -7,20 +7,20 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
 from . import terms as t
-from .passes import Passes
-from .solver import valid
+from .passes import ScanInterpreter
+from .solver import is_valid
 from .statements import Flow
 from .terms import Term
-from .values import Outside
+from .values import Unsupported
 
-MOST_PATHS = 40
+MAX_PATHS = 40
 
 
-class Path(Passes):
+class PathInterpreter(ScanInterpreter):
     """Executes one path. `decisions` says which way each fork goes, and `guard` is the condition of the path."""
 
-    def __init__(self, load: str, place: tuple[str, int], decisions: Sequence[bool]) -> None:
-        super().__init__(load, place)
+    def __init__(self, load: str, location: tuple[str, int], decisions: Sequence[bool]) -> None:
+        super().__init__(load, location)
         self.decisions, self.guard, self._forks = list(decisions), t.TRUE, 0
 
     @property
@@ -32,7 +32,7 @@ class Path(Passes):
         """Return whether an `if` in the current function forks instead of merging."""
         return self.is_certain
 
-    def decide(self) -> bool:
+    def next_decision(self) -> bool:
         """Return the next decision; beyond the given ones, choose True."""
         self._forks += 1
         self.decisions += [True] * (self._forks - len(self.decisions))
@@ -42,27 +42,27 @@ class Path(Passes):
         """Return the value of the test on this path. Take a decision unless the guard determines it."""
         cases = {True: test, False: t.not_(test)}
         for answer, case in cases.items():
-            if case is not t.FALSE and valid(t.implies(self.guard, case)):
+            if case is not t.FALSE and is_valid(t.implies(self.guard, case)):
                 return answer
-        self.guard = t.and_(self.guard, cases[answer := self.decide()])
+        self.guard = t.and_(self.guard, cases[answer := self.next_decision()])
         return answer
 
-    def need(self, condition: Term, text: str) -> None:
+    def require(self, condition: Term, text: str) -> None:
         """Record the condition as a proof obligation under this path's guard."""
-        super().need(t.implies(self.guard, condition), text)
+        super().require(t.implies(self.guard, condition), text)
 
     def _if(self, test: Term, yes: Sequence[ast.stmt], no: Sequence[ast.stmt]) -> Flow:
         return super()._if(t.constant(self.fork(test)) if self.forks_here() else test, yes, no)
 
 
-Taken = TypeVar("Taken", bound=Path)
+AnyPath = TypeVar("AnyPath", bound=PathInterpreter)
 
 
-def every_path(follow: Callable[[list[bool]], Taken]) -> Iterator[Taken]:
+def explore_paths(follow: Callable[[list[bool]], AnyPath]) -> Iterator[AnyPath]:
     """Yield all paths; `follow` executes the first one that begins with the given decisions. Raises Unsupported."""
     todo: list[list[bool]] = [[]]
-    for given in todo:
-        yield (path := follow(given))
-        todo += [[*path.decisions[:i], False] for i in range(len(given), len(path.decisions))]
-        if len(todo) > MOST_PATHS:
-            raise Outside(f"more than {MOST_PATHS} paths lead to a loop or through it", "use fewer `if` statements")
+    for prefix in todo:
+        yield (path := follow(prefix))
+        todo += [[*path.decisions[:i], False] for i in range(len(prefix), len(path.decisions))]
+        if len(todo) > MAX_PATHS:
+            raise Unsupported(f"more than {MAX_PATHS} paths lead to a loop or through it", "use fewer `if` statements")

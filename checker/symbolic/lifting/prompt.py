@@ -14,64 +14,64 @@ from . import scopes
 from . import terms as t
 from . import values as v
 from .algorithm import DEST, ME, NUMBER, SENDER
-from .looping import lift_with_loops
-from .protocol import FROM, Handler, MethodRun, Protocol, lift_protocol
-from .repetitions import RecursiveRun
-from .solver import valid
-from .statements import ONE_TURN, Flow
-from .stepwise import Call, Stepwise
+from .looping import translate_with_loops
+from .protocol import FROM, Handler, MethodInterpreter, SymbolicProtocol, translate_protocol
+from .repetitions import RecursionInterpreter
+from .solver import is_valid
+from .statements import ONE_ITERATION, Flow
+from .stepwise import MethodPath, StepwiseInterpreter
 from .terms import Term
-from .values import Outside, Value
+from .values import Unsupported, Value
 
-FROM_OTHER = "the signal comes from another process"
-ALONE = "when a copy is received, no stored entry is ready beside it"
-_SETTLED = {
+FROM_OTHER_PROCESS = "the signal comes from another process"
+ONLY_PACKET_READY = "when a copy is received, no stored entry is ready beside it"
+_KNOWN_COMPARISONS = {
     t.eq(SENDER, ME): t.FALSE, t.eq(ME, SENDER): t.FALSE,
     DEST(ME, NUMBER, ME): t.FALSE, DEST(SENDER, NUMBER, ME): t.TRUE,
 }  # fmt: skip
 
 
-class _ToOthers(MethodRun):
+class _NoSelfSendInterpreter(MethodInterpreter):
     """The interpreter for a method that receives no packet from its own process, and no copy to relay."""
 
     guard = t.TRUE
     """The condition of the current path, in subclasses that follow only one path."""
 
-    def compared(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
+    def compare(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
         """Evaluate `a op b`, using the knowledge that packets come from other processes."""
-        if (found := super().compared(op, a, b)) in (t.eq(FROM, ME), t.eq(ME, FROM)):
-            self.need(t.not_(found), FROM_OTHER)
+        if (found := super().compare(op, a, b)) in (t.eq(FROM, ME), t.eq(ME, FROM)):
+            self.require(t.not_(found), FROM_OTHER_PROCESS)
             return t.FALSE
-        return _SETTLED.get(found, found)
+        return _KNOWN_COMPARISONS.get(found, found)
 
-    def value(self, node: ast.expr) -> Value:
+    def evaluate(self, node: ast.expr) -> Value:
         """Evaluate an expression, and unwrap a value that cannot be None here, so that a signal can carry it."""
-        found = super().value(node)
-        is_there = isinstance(found, v.Maybe) and valid(t.implies(t.and_(self.guard, self.path), found.test))
+        found = super().evaluate(node)
+        is_there = isinstance(found, v.Maybe) and is_valid(t.implies(t.and_(self.guard, self.path), found.test))
         return found.value if is_there else found
 
 
-class _Whole(_ToOthers, RecursiveRun):
+class _WholeMethodInterpreter(_NoSelfSendInterpreter, RecursionInterpreter):
     """Translates each method as one step, except for its recursive calls."""
 
 
-class _Call(_ToOthers, Call):
+class _PromptPath(_NoSelfSendInterpreter, MethodPath):
     """Executes one path through a method, up to its loop."""
 
 
-class _Receipt(_Call):
+class _ReceivePath(_PromptPath):
     """For a `receive` that buffers its packet and loops: the first iteration delivers it, as part of the step."""
 
-    _in_first_turn = False
+    _in_first_iteration = False
     _packet: Value = None
 
-    def statement(self, node: ast.stmt) -> Flow:
-        if isinstance(node, ast.While) and self.forks_here() and not node.orelse and not scopes.jumps(node.body):
-            self._in_first_turn = True
-            flow, self._in_first_turn = self._if(self._condition(node.test), node.body, []), False
+    def execute(self, node: ast.stmt) -> Flow:
+        if isinstance(node, ast.While) and self.forks_here() and not node.orelse and not scopes.has_jump(node.body):
+            self._in_first_iteration = True
+            flow, self._in_first_iteration = self._if(self._condition(node.test), node.body, []), False
             if flow != (t.TRUE, []):
-                raise Outside("the loop returns", "return after it")
-        return super().statement(node)
+                raise Unsupported("the loop returns", "return after it")
+        return super().execute(node)
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
         self._packet = self._packet or next((x for x in args if v.is_a(x, Packet)), None)
@@ -79,9 +79,9 @@ class _Receipt(_Call):
 
     def _offers_packet(self, items: Value) -> bool:
         """Return whether the first iteration chooses among packets. If so, require the received one alone."""
-        if not self._in_first_turn or not all(v.is_a(b.item, Packet) for b in v.branches(items)):
+        if not self._in_first_iteration or not all(v.is_a(b.item, Packet) for b in v.branches(items)):
             return False
-        self.need(t.and_(v.truth(items), v.subset(items, v.pair(self._packet))), ALONE)
+        self.require(t.and_(v.to_bool(items), v.subset(items, v.tuple_of(self._packet))), ONLY_PACKET_READY)
         return True
 
     def head(self, items: Value, alone: bool = False) -> Value:
@@ -95,40 +95,42 @@ class _Receipt(_Call):
         return self._packet
 
 
-class _InTurns(Stepwise):
-    def call_class(self, handler: Handler) -> type[Call]:
-        return _Call
+class _PromptLoops(StepwiseInterpreter):
+    def path_class(self, handler: Handler) -> type[MethodPath]:
+        return _PromptPath
 
 
-class _AfterReceipt(Stepwise):
-    def call_class(self, handler: Handler) -> type[Call]:
-        return _Receipt if handler.name == "receive" else _Call
+class _PromptLoopsAfterReceipt(StepwiseInterpreter):
+    def path_class(self, handler: Handler) -> type[MethodPath]:
+        return _ReceivePath if handler.name == "receive" else _PromptPath
 
 
-def lift_prompt(model: Model, load: str) -> Protocol:
+def translate_prompt(model: Model, load: str) -> SymbolicProtocol:
     """Translate a prompt protocol; each recursive call or `while` iteration is a step. Raises Unsupported."""
     try:
-        found = lift_protocol(model, load, _Whole)
-    except Outside as error:
-        with suppress(*() if "`while" in error.what else (Outside,)):  # report the error that says more
-            return _with_loops(model, load)
+        found = translate_protocol(model, load, _WholeMethodInterpreter)
+    except Unsupported as error:
+        with suppress(*() if "`while" in error.what else (Unsupported,)):  # report the error that says more
+            return _translate_prompt_loops(model, load)
         raise
-    return _with_loops(model, load) if _relies_on(found, ONE_TURN) else found
+    return _translate_prompt_loops(model, load) if _has_obligation(found, ONE_ITERATION) else found
 
 
-def without_own_copies(model: Model, load: str, protocol: Protocol) -> Protocol:
+def simplify_without_self_sends(model: Model, load: str, protocol: SymbolicProtocol) -> SymbolicProtocol:
     """Return the protocol for runs without messages to oneself. It is simpler if only those fill a buffer."""
-    if protocol.relays or not _relies_on(protocol, ONE_TURN):
+    if protocol.relays or not _has_obligation(protocol, ONE_ITERATION):
         return protocol
-    simpler = lift_protocol(model, load, _ToOthers)
-    return protocol if _relies_on(simpler, ONE_TURN) or _relies_on(simpler, FROM_OTHER) else simpler
+    simpler = translate_protocol(model, load, _NoSelfSendInterpreter)
+    return (
+        protocol if _has_obligation(simpler, ONE_ITERATION) or _has_obligation(simpler, FROM_OTHER_PROCESS) else simpler
+    )
 
 
-def _relies_on(protocol: Protocol, text: str) -> bool:
+def _has_obligation(protocol: SymbolicProtocol, text: str) -> bool:
     return any(one.text == text for handler in protocol.handlers for one in handler.obligations)
 
 
-def _with_loops(model: Model, load: str) -> Protocol:
-    found = lift_with_loops(model, load, _InTurns)
+def _translate_prompt_loops(model: Model, load: str) -> SymbolicProtocol:
+    found = translate_with_loops(model, load, _PromptLoops)
     delivers = all(move.deliveries for move in found.handler("receive").moves)
-    return found if delivers else lift_with_loops(model, load, _AfterReceipt)
+    return found if delivers else translate_with_loops(model, load, _PromptLoopsAfterReceipt)

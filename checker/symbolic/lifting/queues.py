@@ -9,10 +9,10 @@ from typing import NamedTuple
 from . import terms as t
 from . import values as v
 from .terms import Term
-from .values import Branch, Many, Outside, Value
+from .values import Branch, SymCollection, Unsupported, Value
 
 
-class Choice(NamedTuple):
+class HeadChoice(NamedTuple):
     """Variables that select the head of `branch`, and their constraint, which is satisfiable in every state."""
 
     names: tuple[Term, ...]
@@ -20,56 +20,56 @@ class Choice(NamedTuple):
     branch: Branch
 
 
-class Choices:
+class HeadChoices:
     """The queue heads that one call of a method takes. They may depend on `inputs` and on earlier heads."""
 
-    def __init__(self, given: Iterable[Term]) -> None:
-        self._given = set(given)
-        self.made: dict[tuple[t.Symbol | None, Term], Choice] = {}
+    def __init__(self, inputs: Iterable[Term]) -> None:
+        self._inputs = set(inputs)
+        self.made: dict[tuple[t.Symbol | None, Term], HeadChoice] = {}
 
-    def _first(self, branch: Branch) -> tuple[Term, ...]:
+    def _head_key(self, branch: Branch) -> tuple[Term, ...]:
         """Return the values of a branch's variables at its first item, if any; at any item if it is unordered."""
         bound, test, _, ahead = branch
         if not bound:
             return ()
         test = t.and_(*(part for part in t.conjuncts(test) if not part.free.keys().isdisjoint(bound)))
-        if test.free.keys() - {*bound, *self._given} or any(s.name.startswith("loop") for s in test.symbols):
-            raise Outside("a loop takes the first item of a collection that varies", "take it before the loop")
+        if test.free.keys() - {*bound, *self._inputs} or any(s.name.startswith("loop") for s in test.symbols):
+            raise Unsupported("a loop takes the first item of a collection that varies", "take it before the loop")
         key = ahead, t.substitute(test, {x: t.variable(f"key{i} of {len(bound)}", x.sort) for i, x in enumerate(bound)})
         if key not in self.made:
-            names, passes, _, _ = Branch(bound, test, None).opened()
+            names, passes, _, _ = Branch(bound, test, None).freshen()
             if ahead:
-                leads = t.or_(t.same(names, bound), ahead(*names, *bound))
+                leads = t.or_(t.all_equal(names, bound), ahead(*names, *bound))
                 passes = t.and_(passes, leads, t.not_(ahead(*bound, *names)))
-            self.made[key] = Choice(
-                names, t.forall(bound, t.implies(test, passes)), Branch(bound, test, v.pair(*bound), ahead)
+            self.made[key] = HeadChoice(
+                names, t.forall(bound, t.implies(test, passes)), Branch(bound, test, v.tuple_of(*bound), ahead)
             )
-            self._given.update(names)
+            self._inputs.update(names)
         return self.made[key].names
 
     def _heads(self, found: Sequence[Branch]) -> list[tuple[Term, Value]]:
         """Return for each branch the formula "it has an item", and its first item."""
-        firsts = [dict(zip(b.bound, self._first(b), strict=True)) for b in found]
+        firsts = [dict(zip(b.bound, self._head_key(b), strict=True)) for b in found]
         return [(t.substitute(b.test, at), v.substitute(b.item, at)) for b, at in zip(found, firsts, strict=True)]
 
     def head(self, found: Sequence[Branch]) -> Value:
         """Return the first item of these branches, which must not all be empty."""
-        return v.first_of(self._heads(found))
+        return v.merge_cases(self._heads(found))
 
-    def sliced(self, queue: Many, start: Term, stop: Term | None) -> Many:
+    def sliced(self, queue: SymCollection, start: Term, stop: Term | None) -> SymCollection:
         """Evaluate `queue[start:stop]`, where each end is 0 or 1, or the stop is omitted."""
         if start not in (t.ZERO, t.ONE) or stop not in (t.ZERO, t.ONE, None) or queue.kind not in (tuple, list):
-            raise Outside("a queue is cut elsewhere than behind its head", "use Q[0], Q[1:], or a comprehension")
+            raise Unsupported("a queue is cut elsewhere than behind its head", "use Q[0], Q[1:], or a comprehension")
         found = list(v.branches(queue))
         if not found or stop in (start, t.ZERO):
             return replace(queue, branches=())
         if stop is t.ONE:
-            return replace(queue, branches=(Branch((), v.truth(queue), self.head(found)),))
+            return replace(queue, branches=(Branch((), v.to_bool(queue), self.head(found)),))
         if start is t.ZERO:
             return queue
         rest, passed = [], t.FALSE
         for branch, (has, _) in zip(found, self._heads(found), strict=True):
-            stays = t.or_(passed, t.not_(t.same(branch.bound, self._first(branch))))
+            stays = t.or_(passed, t.not_(t.all_equal(branch.bound, self._head_key(branch))))
             rest.append(branch._replace(test=t.and_(branch.test, stays)))
             passed = t.or_(passed, has)
         return replace(queue, branches=tuple(b for b in rest if b.test is not t.FALSE))

@@ -16,16 +16,18 @@ from precede.models import Signal
 from . import shapes
 from . import terms as t
 from . import values as v
-from .algorithm import FIXED
+from .algorithm import PROCESS_CONSTANTS
 from .protocol import Move
-from .solver import valid
+from .solver import is_valid
 from .terms import BOOL, INT, Symbol, Term
-from .values import Branch, Many, Outside, Row, Value
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 from .variables import symbols_in
 
 PREFIX = "recursion"
-FORM = "return the changed arguments and a tuple of signals, with those of the inner call last; or write a `while` loop"
-AS_THEY_ARE = "store the results of the recursive function as they are, and transmit all its signals"
+FORM_ADVICE = (
+    "return the changed arguments and a tuple of signals, with those of the inner call last; or write a `while` loop"
+)
+STORE_ADVICE = "store the results of the recursive function as they are, and transmit all its signals"
 
 
 @dataclass(eq=False)
@@ -42,84 +44,92 @@ class Recursion:
     carried: dict[int, shapes.Shape] = field(default_factory=dict)
     kind: type = tuple
     sources: list[int | type] = field(default_factory=list)
-    generates: bool = False
-    turns: list[Branch] = field(default_factory=list)
+    is_generator: bool = False
+    iterations: list[Branch] = field(default_factory=list)
 
     @property
     def shape(self) -> shapes.Fields:
         """The shape of the arguments that change."""
         return shapes.Fields(tuple, tuple(self.carried.values()))
 
-    def note(self, args: list[Value]) -> None:
+    def record_inner_call(self, args: list[Value]) -> None:
         """Widen `carried` by the arguments of an inner call."""
         for i, (outer, inner) in enumerate(zip(self.args, args, strict=True)):
             if i in self.carried or outer != inner:
-                known = self.carried.get(i) or shapes.shape_of(outer, FIXED)
-                self.carried[i] = shapes.join(known, shapes.shape_of(inner, FIXED))
+                known = self.carried.get(i) or shapes.infer_shape(outer, PROCESS_CONSTANTS)
+                self.carried[i] = shapes.join(known, shapes.infer_shape(inner, PROCESS_CONSTANTS))
 
-    def has_result(self, way: Term) -> Term:
+    def has_result(self, alternative: Term) -> Term:
         """Return the formula "the generator yields a result with the index `alternative`"."""
-        return Symbol(f"{self.name} result", (INT,), BOOL)(way)
+        return Symbol(f"{self.name} result", (INT,), BOOL)(alternative)
 
-    def has_signal(self, way: Term, place: Term) -> Term:
+    def has_signal(self, alternative: Term, position: Term) -> Term:
         """Return the formula "this result has a signal at this position"."""
-        return Symbol(f"{self.name} result's signals", (INT, INT), BOOL)(way, place)
+        return Symbol(f"{self.name} result's signals", (INT, INT), BOOL)(alternative, position)
 
-    def values(self, way: Term) -> Row:
+    def result_values(self, alternative: Term) -> SymTuple:
         """Return the changed arguments as they are in this result."""
-        return Row(tuple, shapes.generic(self.shape, f"{self.name} result", (way,)).items)
+        return SymTuple(tuple, shapes.arbitrary_value(self.shape, f"{self.name} result", (alternative,)).items)
 
-    def cells(self, values: Value, name: str = "argument", *at: Term) -> dict[Symbol, Term]:
+    def define_cells(self, values: Value, name: str = "argument", *at: Term) -> dict[Symbol, Term]:
         """Define the functions of the changing arguments, or of the results, by these values."""
-        return {x.symbol: x.value for x in shapes.cells(self.shape, values, f"{self.name} {name}", _refuse, at)}
+        return {
+            x.symbol: x.value for x in shapes.to_cells(self.shape, values, f"{self.name} {name}", _require_valid, at)
+        }
 
-    def results(self, args: list[Value]) -> Branch:
+    def arbitrary_results(self, args: list[Value]) -> Branch:
         """Return arbitrary results of a call. Their signals are opaque items that record the arguments."""
-        way, place = t.fresh(INT) if self.generates else t.ZERO, t.fresh(INT)
+        alternative, place = t.fresh(INT) if self.is_generator else t.ZERO, t.fresh(INT)
         signals = Branch(
-            (place,), self.has_signal(way, place), Row(object, (self, way, *(args[i] for i in self.carried)))
+            (place,),
+            self.has_signal(alternative, place),
+            SymTuple(object, (self, alternative, *(args[i] for i in self.carried))),
         )
-        values = dict(zip(self.carried, self.values(way).items, strict=True))
-        parts = (values[x] if isinstance(x, int) else Many(x, (signals,)) for x in self.sources)
-        return Branch((way,), self.has_result(way), Row(self.kind, tuple(parts)))
+        values = dict(zip(self.carried, self.result_values(alternative).items, strict=True))
+        parts = (values[x] if isinstance(x, int) else SymCollection(x, (signals,)) for x in self.sources)
+        return Branch((alternative,), self.has_result(alternative), SymTuple(self.kind, tuple(parts)))
 
 
-def _refuse(condition: Term, text: str) -> None:
-    if not valid(condition):
-        raise Outside(f"around a recursive call it is not evident that {text}", "pass numbers, vectors and matrices")
+def _require_valid(condition: Term, text: str) -> None:
+    if not is_valid(condition):
+        raise Unsupported(
+            f"around a recursive call it is not evident that {text}", "pass numbers, vectors and matrices"
+        )
 
 
-def results_in(*values: Value) -> set[Symbol]:
+def result_symbols(*values: Value) -> set[Symbol]:
     """Return the functions in these values that stand for the results of a recursive call."""
     return {
-        s for s in symbols_in(v.pair(*values)) if s.name.startswith(PREFIX) and s.name.split()[2].startswith("result")
+        s
+        for s in symbols_in(v.tuple_of(*values))
+        if s.name.startswith(PREFIX) and s.name.split()[2].startswith("result")
     }
 
 
-class Use:
+class CallSite:
     """An alternative (`bound`, `guard`) whose packets include the signals of one call; it calls if `called`."""
 
     def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
         found = list(v.branches(packets))
         own, *more = (b for b in found if v.is_a(b.item, object))
         self.recursion: Recursion = own.item.items[0]
-        self.way, self.args = own.item.items[1], v.pair(*own.item.items[2:])
-        has = self.recursion.has_signal(self.way, own.bound[-1]) if own.bound else None
+        self.alternative, self.args = own.item.items[1], v.tuple_of(*own.item.items[2:])
+        has = self.recursion.has_signal(self.alternative, own.bound[-1]) if own.bound else None
         self.called = t.and_(*(x for x in t.conjuncts(own.test) if x is not has))
-        self.guard = t.and_(*(x for x in t.conjuncts(guard) if x is not self.recursion.has_result(self.way)))
-        self.bound = tuple(x for x in bound if x is not self.way)
-        self.packets = Many(tuple, tuple(b for b in found if b is not own))
+        self.guard = t.and_(*(x for x in t.conjuncts(guard) if x is not self.recursion.has_result(self.alternative)))
+        self.bound = tuple(x for x in bound if x is not self.alternative)
+        self.packets = SymCollection(tuple, tuple(b for b in found if b is not own))
         is_whole = len(own.bound) == 1 and has in t.conjuncts(own.test) and own.bound[0] not in self.called.free
-        if more or not is_whole or results_in(self.called, self.guard, self.args):
-            raise Outside("the step depends on the results of a recursive function in another way", AS_THEY_ARE)
-        self.unchanged = self.recursion.cells(self.args, "result", t.variable("axis0", INT))
+        if more or not is_whole or result_symbols(self.called, self.guard, self.args):
+            raise Unsupported("the step depends on the results of a recursive function in another way", STORE_ADVICE)
+        self.unchanged = self.recursion.define_cells(self.args, "result", t.variable("axis0", INT))
 
-    def skipped(self, value: Value) -> Value:
+    def without_call(self, value: Value) -> Value:
         """Return the value for the case that the call performs no iteration."""
-        reads = (read for term in v.terms_of(value) for read in t.applications(term, self.unchanged))
-        if any(read.args[0] is not self.way for read in reads):
-            raise Outside("several results of a recursive function are combined", AS_THEY_ARE)
-        return v.mapped(value, lambda term: t.expand(term, self.unchanged))
+        reads = (read for term in v.terms_of(value) for read in t.find_applications(term, self.unchanged))
+        if any(read.args[0] is not self.alternative for read in reads):
+            raise Unsupported("several results of a recursive function are combined", STORE_ADVICE)
+        return v.map_terms(value, lambda term: t.expand(term, self.unchanged))
 
 
 def has_call(packets: Value) -> bool:
@@ -130,65 +140,74 @@ def has_call(packets: Value) -> bool:
 def are_equal(a: Value, b: Value) -> bool:
     """Return whether two values are provably equal in every state."""
     try:
-        return valid(v.equal(a, b))
-    except Outside:
+        return is_valid(v.equal(a, b))
+    except Unsupported:
         return False
 
 
-def sources_of(recursion: Recursion, results: list[Branch], given: dict[int, Value]) -> list[int | type]:
+def infer_sources(recursion: Recursion, results: list[Branch], arguments: dict[int, Value]) -> list[int | type]:
     """Infer what each part of a result is, from the base cases. `extract_iteration` verifies the inference."""
-    for result in (b.item for b in results if isinstance(b.item, Row)):
+    for result in (b.item for b in results if isinstance(b.item, SymTuple)):
         found: list[int | type] = []
         for part in result.items:
             if v.is_a(part, tuple, list) and all(v.is_a(b.item, Signal) for b in v.branches(part)):
                 found.append(part.kind)
             else:
-                found += [i for i, x in given.items() if i not in found and symbols_in(x) & symbols_in(part)][:1]
-        if len(found) == len(result.items) == len(given) + 1 and given.keys() <= set(found):
+                found += [i for i, x in arguments.items() if i not in found and symbols_in(x) & symbols_in(part)][:1]
+        if len(found) == len(result.items) == len(arguments) + 1 and arguments.keys() <= set(found):
             recursion.kind = result.kind
             return found
-    raise Outside("the result of this recursive function is not understood", FORM)
+    raise Unsupported("the result of this recursive function is not understood", FORM_ADVICE)
 
 
-def turn_of(recursion: Recursion, result: Branch) -> Branch:
+def extract_iteration(recursion: Recursion, result: Branch) -> Branch:
     """Return the part of a result that precedes the inner call. Raises Unsupported if work follows that call."""
     bound, test, item, _ = result
-    wrong = Outside("this recursive function changes the result of its inner call, or its results differ in form", FORM)
-    if not isinstance(item, Row) or (item.kind, len(item.items)) != (recursion.kind, len(recursion.sources)):
+    wrong = Unsupported(
+        "this recursive function changes the result of its inner call, or its results differ in form", FORM_ADVICE
+    )
+    if not isinstance(item, SymTuple) or (item.kind, len(item.items)) != (recursion.kind, len(recursion.sources)):
         raise wrong
     parts = dict(zip(recursion.sources, item.items, strict=True))
-    values = v.pair(*(parts.pop(i) for i in recursion.carried))
+    values = v.tuple_of(*(parts.pop(i) for i in recursion.carried))
     ((kind, signals),) = parts.items()
-    if not v.is_a(signals, kind) or shapes.join(recursion.shape, shapes.shape_of(values, FIXED)) != recursion.shape:
+    if (
+        not v.is_a(signals, kind)
+        or shapes.join(recursion.shape, shapes.infer_shape(values, PROCESS_CONSTANTS)) != recursion.shape
+    ):
         raise wrong
     if has_call(signals):
-        use = Use(bound, test, signals)
-        if not are_equal(values, v.merge(use.called, recursion.values(use.way), use.skipped(values))):
+        site = CallSite(bound, test, signals)
+        if not are_equal(
+            values, v.merge(site.called, recursion.result_values(site.alternative), site.without_call(values))
+        ):
             raise wrong
-        bound, test, values, signals = use.bound, use.guard, use.skipped(values), use.packets
-    if results_in(test, values, signals) or not all(v.is_a(b.item, Signal) for b in v.branches(signals)):
+        bound, test, values, signals = site.bound, site.guard, site.without_call(values), site.packets
+    if result_symbols(test, values, signals) or not all(v.is_a(b.item, Signal) for b in v.branches(signals)):
         raise wrong
-    return Branch(bound, test, v.pair(values, replace(signals, kind=tuple)))
+    return Branch(bound, test, v.tuple_of(values, replace(signals, kind=tuple)))
 
 
-def stored_in(use: Use, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, Symbol] | None:
+def stored_in(site: CallSite, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, Symbol] | None:
     """Map each function of the arguments to the state function that stores its result; None if it has other uses."""
-    homes: dict[Symbol, Symbol] = {}
-    for argument, result in zip(use.recursion.cells(use.args), use.unchanged, strict=True):
+    fields: dict[Symbol, Symbol] = {}
+    for argument, result in zip(site.recursion.define_cells(site.args), site.unchanged, strict=True):
         readers = [s for s, value in after.items() if result in value.symbols]
-        if len(readers) != 1 or readers[0][1:] != argument[1:] or readers[0] in homes.values():
+        if len(readers) != 1 or readers[0][1:] != argument[1:] or readers[0] in fields.values():
             return None
-        homes[argument], value = readers[0], after[readers[0]]
-        if not valid(t.eq(value, t.ite(use.called, result(use.way, *argument.axes), use.skipped(value)))):
+        fields[argument], value = readers[0], after[readers[0]]
+        if not is_valid(
+            t.eq(value, t.ite(site.called, result(site.alternative, *argument.axes), site.without_call(value)))
+        ):
             return None
-    return None if results_in(use.packets, move.delivered) else homes
+    return None if result_symbols(site.packets, move.delivered) else fields
 
 
-def taken_from(use: Use, move: Move, heads: list[Term], state: set[Symbol]) -> dict[Symbol, Symbol]:
+def find_argument_fields(site: CallSite, move: Move, heads: list[Term], state: set[Symbol]) -> dict[Symbol, Symbol]:
     """Map each function of the arguments to the state function that it equals. The move must not read that again."""
-    given = use.recursion.cells(use.args)
-    homes = {s: x.data for s, x in given.items() if x.data in state and x.args == s.axes}
-    read = symbols_in(v.pair(use.guard, move.state, use.packets, move.delivered, *heads))
-    if use.called is not t.TRUE or len(set(homes.values()) - read) != len(given):
-        raise Outside("the method changes both the arguments and the results of a recursive function", AS_THEY_ARE)
-    return homes
+    given = site.recursion.define_cells(site.args)
+    fields = {s: x.data for s, x in given.items() if x.data in state and x.args == s.axes}
+    read = symbols_in(v.tuple_of(site.guard, move.state, site.packets, move.delivered, *heads))
+    if site.called is not t.TRUE or len(set(fields.values()) - read) != len(given):
+        raise Unsupported("the method changes both the arguments and the results of a recursive function", STORE_ADVICE)
+    return fields

@@ -15,10 +15,10 @@ from . import values as v
 from .classes import is_plain_enum, is_record
 from .shapes import field_names
 from .sources import Definition as Definition
-from .sources import definition_of as definition_of
+from .sources import find_definition as find_definition
 from .terms import Term
-from .texts import Member
-from .values import Many, Outside, Row, Transient, Value
+from .texts import EnumWord
+from .values import SymCollection, SymTuple, Transient, Unsupported, Value
 
 YIELDED = "<yielded>"
 """The hidden variable in which a generator function collects its items."""
@@ -39,9 +39,9 @@ class Scope:
     owned: dict[str, int] = field(default_factory=dict)
     captured: frozenset[str] = frozenset()
     iterators_before: int = 0
-    returns_new: int = 99
+    fresh_result_depth: int = 99
     """The number of nesting levels at which every result so far is certainly a new collection."""
-    testing: Term | None = None
+    test_path: Term | None = None
     """While the test of an `if` or a `while` is evaluated, the path condition of that statement."""
 
     def is_builtin(self, name: str) -> bool:
@@ -68,7 +68,7 @@ class Closure(Transient):
 
 
 @dataclass(eq=False)
-class Method(Transient):
+class BoundMethod(Transient):
     """A function with its `self`; the method of a built-in collection is given by name."""
 
     function: Any
@@ -76,7 +76,7 @@ class Method(Transient):
 
 
 @dataclass(eq=False)
-class Once(Transient):
+class OneShotIterator(Transient):
     """An iterator. Its items are computed eagerly, so it is `spent` once it is used or a variable changes."""
 
     items: Value
@@ -86,37 +86,37 @@ class Once(Transient):
 
 
 @dataclass(eq=False)
-class Spread(Transient):
+class StarArgument(Transient):
     """The argument `*items`, where the number of items is unknown."""
 
-    items: Many
+    items: SymCollection
     noun = "an unknown number of arguments"
 
 
-def own_nodes(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
+def walk_scope(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
     """Yield the nodes of one scope, with the signatures of local functions and the first iterable of comprehensions."""
     for node in nodes:
         yield node
         if isinstance(node, Definition):
             body = node.body if isinstance(node.body, list) else [node.body]
-            yield from own_nodes(child for child in ast.iter_child_nodes(node) if child not in body)
+            yield from walk_scope(child for child in ast.iter_child_nodes(node) if child not in body)
         elif isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
-            yield from own_nodes([node.generators[0].iter])
+            yield from walk_scope([node.generators[0].iter])
         else:
-            yield from own_nodes(ast.iter_child_nodes(node))
+            yield from walk_scope(ast.iter_child_nodes(node))
 
 
-def assigned(nodes: Iterable[ast.AST]) -> list[str]:
+def assigned_names(nodes: Iterable[ast.AST]) -> list[str]:
     """Return the names that these nodes assign."""
-    found = list(own_nodes(nodes))
+    found = list(walk_scope(nodes))
     names = [n.id for n in found if isinstance(n, ast.Name) and not isinstance(n.ctx, ast.Load)]
     return names + [n.name for n in found if isinstance(n, ast.FunctionDef)]
 
 
 def local_names(body: Sequence[ast.AST]) -> list[str]:
     """Return the local variables of a function body, also those that only unsupported or dead code binds."""
-    names = assigned(body)
-    for node in own_nodes(body):
+    names = assigned_names(body)
+    for node in walk_scope(body):
         if isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
             names += [inner.target.id for inner in ast.walk(node) if isinstance(inner, ast.NamedExpr)]
         elif name := getattr(node, "asname", None) or getattr(node, "name", None) or getattr(node, "rest", None):
@@ -124,20 +124,20 @@ def local_names(body: Sequence[ast.AST]) -> list[str]:
     return names
 
 
-def jumps(nodes: Iterable[ast.AST]) -> bool:
+def has_jump(nodes: Iterable[ast.AST]) -> bool:
     """Return whether these nodes contain a `break` or a `continue`."""
-    return any(isinstance(node, ast.Break | ast.Continue) for node in own_nodes(nodes))
+    return any(isinstance(node, ast.Break | ast.Continue) for node in walk_scope(nodes))
 
 
-def mentioned(*nodes: ast.AST) -> list[str]:
+def mentioned_names(*nodes: ast.AST) -> list[str]:
     """Return each occurrence of a name in these nodes."""
     return [n.id for node in nodes for n in ast.walk(node) if isinstance(n, ast.Name)]
 
 
-def root_of(node: ast.expr) -> tuple[str | None, int]:
+def subscript_root(node: ast.expr) -> tuple[str | None, int]:
     """Return ("M", 2) for M[i][j]. The name is None if the expression does not begin with one."""
     if isinstance(node, ast.Subscript) and not isinstance(node.slice, ast.Slice):
-        name, depth = root_of(node.value)
+        name, depth = subscript_root(node.value)
         return name, depth + 1
     return node.id if isinstance(node, ast.Name) else None, 0
 
@@ -146,14 +146,14 @@ def mutable_depth(value: Value) -> int:
     """Return the deepest nesting level at which the value is mutable; 0 for an immutable value."""
     if isinstance(value, v.Maybe):
         return mutable_depth(value.value)
-    if not isinstance(value, Row | Many):
-        return 99 if isinstance(value, Transient | v.Truth) else 0
-    items = value.items if isinstance(value, Row) else [b.item for b in value.branches]
+    if not isinstance(value, SymTuple | SymCollection):
+        return 99 if isinstance(value, Transient | v.TruthOnly) else 0
+    items = value.items if isinstance(value, SymTuple) else [b.item for b in value.branches]
     inner = max((mutable_depth(item.items[1] if value.kind is dict else item) for item in items), default=0)
     return inner + 1 if inner or value.kind in (list, set, dict, object, v.Mixed, v.Keys) else 0
 
 
-def lifted(value: Any) -> Value:
+def to_symbolic(value: Any) -> Value:
     """Convert a constant of the model's module, or a field of the model, to a symbolic value."""
     kind = type(value)
     if kind in (int, bool):
@@ -161,16 +161,16 @@ def lifted(value: Any) -> Value:
     if value is None or kind is str or isinstance(value, Model | ModuleType):
         return value
     if is_plain_enum(kind):
-        return Member(value)
+        return EnumWord(value)
     if kind in (tuple, list):
-        return Row(kind, tuple(map(lifted, value)))
+        return SymTuple(kind, tuple(map(to_symbolic, value)))
     if is_record(kind):
         if extra := getattr(value, "__dict__", {}).keys() - field_names(kind):
-            raise Outside(f"a constant {kind.__name__} has the attribute {min(extra)}", "declare it as a field")
-        return Row(kind, tuple(lifted(getattr(value, name)) for name in field_names(kind)))
+            raise Unsupported(f"a constant {kind.__name__} has the attribute {min(extra)}", "declare it as a field")
+        return SymTuple(kind, tuple(to_symbolic(getattr(value, name)) for name in field_names(kind)))
     if kind in (frozenset, set, dict):
         items = value.items() if kind is dict else value
-        return Many(kind, tuple(v.Branch((), t.TRUE, lifted(item)) for item in items))
+        return SymCollection(kind, tuple(v.Branch((), t.TRUE, to_symbolic(item)) for item in items))
     if callable(value):
         return value
-    raise Outside(f"a constant of type {kind.__name__} is used", "use whole numbers, texts, tuples and frozensets")
+    raise Unsupported(f"a constant of type {kind.__name__} is used", "use whole numbers, texts, tuples and frozensets")

@@ -11,7 +11,7 @@ from itertools import takewhile
 from . import terms as t
 from . import values as v
 from .terms import Term
-from .values import Branch, Many, Row, Value
+from .values import Branch, SymCollection, SymTuple, Value
 
 
 def leaves(value: Value) -> Iterator[Value]:
@@ -24,25 +24,27 @@ def leaves(value: Value) -> Iterator[Value]:
 
 def leading_numbers(value: Value) -> list[Term]:
     """Return the numbers with which a value begins. They decide a comparison unless all are equal."""
-    return [v.number(x) for x in takewhile(lambda x: isinstance(x, Term), leaves(value))]
+    return [v.to_int(x) for x in takewhile(lambda x: isinstance(x, Term), leaves(value))]
 
 
 def begins_with_variables(found: Sequence[Branch]) -> bool:
     """Return whether there is one branch, and its items ascend when its bound variables do."""
     if len(found) != 1 or not (bound := found[0].bound):
         return False
-    return tuple((t.as_process(x) or t.split(x))[0] for x in leading_numbers(found[0].item)[: len(bound)]) == bound
+    return (
+        tuple((t.as_process(x) or t.split_offset(x))[0] for x in leading_numbers(found[0].item)[: len(bound)]) == bound
+    )
 
 
-def follows_variables(value: Value) -> bool:
+def is_ordered_by_variables(value: Value) -> bool:
     """Return whether a collection has one branch, whose items come in the ascending order of its variables."""
     bounds = [b.bound for b in v.branches(value)]
     return bounds == [()] or (len(bounds) == 1 and (value.vector or value.by_variables))
 
 
-def position(variable: Term) -> Term:
+def as_integer(variable: Term) -> Term:
     """Convert a variable of any sort to an integer term."""
-    return t.RANK(variable) if variable.sort == t.PROCESS else v.number(variable)
+    return t.RANK(variable) if variable.sort == t.PROCESS else v.to_int(variable)
 
 
 def last_item(branch: Branch) -> Value:
@@ -51,28 +53,34 @@ def last_item(branch: Branch) -> Value:
     item, left = v.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     for i, x in enumerate(left):
         number = t.fresh(t.INT)
-        top = t.greatest(number, t.exists(left[i:], t.and_(test, t.eq(number, position(x)))))
-        value = {x: t.numbered(top) if x.sort == t.PROCESS else v.truth(top) if x.sort == t.BOOL else top}
+        top = t.greatest(number, t.exists(left[i:], t.and_(test, t.eq(number, as_integer(x)))))
+        value = {x: t.process_of(top) if x.sort == t.PROCESS else v.to_bool(top) if x.sort == t.BOOL else top}
         test, item = t.substitute(test, value), v.substitute(item, value)
     return item
 
 
-def nested(outer: Branch) -> list[Branch]:
+def flatten_branch(outer: Branch) -> list[Branch]:
     """Return the branches for the items of all collections that a branch yields."""
     return [Branch(outer.bound + b.bound, t.and_(outer.test, b.test), b.item) for b in v.branches(outer.item)]
 
 
-def flattened(collections: Value) -> Value:
+def flatten(collections: Value) -> Value:
     """Flatten a collection of collections, and preserve the order where it is known."""
     outer = list(v.branches(collections))
-    if all(isinstance(b.item, Row) for b in outer):
-        if isinstance(collections, Row):
-            return v.pair(*(item for b in outer for item in b.item.items))
+    if all(isinstance(b.item, SymTuple) for b in outer):
+        if isinstance(collections, SymTuple):
+            return v.tuple_of(*(item for b in outer for item in b.item.items))
         if collections.vector and len(outer[0].item.items) == 1:
-            return Many(tuple, tuple(nested(outer[0])), vector=True)
+            return SymCollection(tuple, tuple(flatten_branch(outer[0])), vector=True)
     inner = [list(v.branches(one.item)) for one in outer]
     if v.is_ordered(collections) and all([b.bound for b in found] in ([], [()]) for found in inner):
-        return Many(tuple, tuple(b._replace(ahead=one.ahead) for one in outer for b in nested(one)), ordered=True)
-    found = tuple(b for one in outer for b in nested(one))
-    in_order = len(found) == len(outer) == 1 and follows_variables(collections) and follows_variables(outer[0].item)
-    return Many(tuple, found, ascending=in_order and begins_with_variables(found), by_variables=in_order)
+        return SymCollection(
+            tuple, tuple(b._replace(ahead=one.ahead) for one in outer for b in flatten_branch(one)), ordered=True
+        )
+    found = tuple(b for one in outer for b in flatten_branch(one))
+    in_order = (
+        len(found) == len(outer) == 1
+        and is_ordered_by_variables(collections)
+        and is_ordered_by_variables(outer[0].item)
+    )
+    return SymCollection(tuple, found, ascending=in_order and begins_with_variables(found), by_variables=in_order)

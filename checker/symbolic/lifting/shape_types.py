@@ -11,7 +11,7 @@ from . import terms as t
 from . import values as v
 from .terms import PROCESS, Term
 from .texts import Words
-from .values import Outside, Value
+from .values import Unsupported, Value
 
 
 @dataclass(frozen=True)
@@ -33,8 +33,8 @@ class Scalar:
     def value(self, term: Term) -> Value:
         """Return the symbolic Python value that a term of this sort stands for."""
         if self.sort == t.GROUP:
-            return v.members_of(term)
-        return t.shifted(t.RANK(term), self.offset) if self.sort == PROCESS else term
+            return v.group_members(term)
+        return t.plus(t.RANK(term), self.offset) if self.sort == PROCESS else term
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class Fields:
     kind: Any
     parts: tuple[Shape, ...]
 
-    def named(self, path: str) -> list[tuple[str, Shape]]:
+    def with_paths(self, path: str) -> list[tuple[str, Shape]]:
         """Return each part with its path."""
         names = field_names(self.kind) or range(len(self.parts))
         return [(f"{path}.{name}", part) for name, part in zip(names, self.parts, strict=True)]
@@ -70,11 +70,13 @@ class Entries:
 
     def __post_init__(self) -> None:
         if has_optional(self.item):
-            raise Outside("a part of an entry is None at times, or a text that varies", "write numbers, 0 for none")
+            raise Unsupported("a part of an entry is None at times, or a text that varies", "write numbers, 0 for none")
 
     def keys(self) -> dict[tuple[int, ...], Scalar]:
         """Return the scalars that identify an entry, by their index paths in it."""
-        return {place: part for place, part in _scalars(self.item, ()) if self.kind is not dict or place[0] == 0}
+        return {
+            indexes: part for indexes, part in _key_scalars(self.item, ()) if self.kind is not dict or indexes[0] == 0
+        }
 
 
 class AnyOrder(tuple[Any, ...]):
@@ -106,21 +108,21 @@ def has_optional(shape: Shape | None) -> bool:
     )
 
 
-def _scalars(shape: Shape | None, place: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], Scalar]]:
+def _key_scalars(shape: Shape | None, indexes: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], Scalar]]:
     if isinstance(shape, Scalar) and shape.is_key:
-        yield place, shape
+        yield indexes, shape
     elif isinstance(shape, Fields):
         for i, part in enumerate(shape.parts):
-            yield from _scalars(part, (*place, i))
+            yield from _key_scalars(part, (*indexes, i))
 
 
-def parts(*shapes: Shape | None) -> Iterator[Shape]:
+def walk_shapes(*shapes: Shape | None) -> Iterator[Shape]:
     """Yield the shapes and all shapes nested in them."""
     for shape in filter(None, shapes):
         yield shape
-        yield from parts(*shape.parts) if isinstance(shape, Fields) else parts(getattr(shape, "item", None))
+        yield from walk_shapes(*shape.parts) if isinstance(shape, Fields) else walk_shapes(getattr(shape, "item", None))
 
 
 def has_groups(*shapes: Shape | None) -> bool:
     """Return whether a set of processes is the key of an entry in one of the shapes."""
-    return Scalar(t.GROUP) in parts(*shapes)
+    return Scalar(t.GROUP) in walk_shapes(*shapes)

@@ -27,20 +27,20 @@ from .shape_types import Vector as Vector
 from .shape_types import field_names as field_names
 from .shape_types import has_optional as has_optional
 from .terms import BOOL, INT, PROCESS, Symbol, Term
-from .texts import Text, Words, is_word, words_of
-from .values import Branch, Many, Outside, Row, Value
+from .texts import SymString, Words, is_word, possible_words
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
-Need = Callable[[Term, str], None]
+Require = Callable[[Term, str], None]
 """A callback that records a proof obligation, with its description."""
 
 
-def _or_none(shape: Shape) -> Fields:
+def _make_optional(shape: Shape) -> Fields:
     if has_queue(shape):
-        raise Outside("a stored value is a queue or None", "write () for none")
+        raise Unsupported("a stored value is a queue or None", "write () for none")
     return shape if isinstance(shape, Fields) and shape.kind is v.Maybe else Fields(v.Maybe, (Scalar(BOOL), shape))
 
 
-def shape_of(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
+def infer_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
     """Infer a value's shape; the terms `fixed` are expected never to change. Raises Unsupported if it has none."""
     if value is None or isinstance(value, str) or value in fixed:
         return Fixed(value)
@@ -48,24 +48,24 @@ def shape_of(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
         process = t.as_process(value)
         return Scalar(PROCESS, process[1]) if process else Scalar(value.sort)
     if isinstance(value, v.Maybe):
-        return _or_none(shape_of(value.value))
-    if isinstance(value, Text):
+        return _make_optional(infer_shape(value.value))
+    if isinstance(value, SymString):
         return Fields(Words(value.words), (Scalar(BOOL),) * len(value.tests))
-    if isinstance(value, Row):
-        return Fields(value.kind, tuple(shape_of(item, fixed) for item in value.items))
+    if isinstance(value, SymTuple):
+        return Fields(value.kind, tuple(infer_shape(item, fixed) for item in value.items))
     if v.is_vector(value) and value.kind in (tuple, list):
-        return Vector(value.kind, shape_of(value.branches[0].item))
+        return Vector(value.kind, infer_shape(value.branches[0].item))
     if v.is_a(value, dict, *v.SETS) or (v.is_a(value, tuple) and (value.ordered or value.ascending)):
         item = None
         for branch in value.branches:
-            item = join(item, shape_of(branch.item) if value.ordered else _entry_shape(branch.item))
+            item = join(item, infer_shape(branch.item) if value.ordered else _entry_shape(branch.item))
         return Entries(sorted if value.ascending else value.kind, item)
-    raise Outside(f"{v.noun(value)} is stored", STORABLE)
+    raise Unsupported(f"{v.describe(value)} is stored", STORABLE_ADVICE)
 
 
 def _entry_shape(item: Value) -> Shape:
     """Infer the shape of an entry. In g, (g, x) and ((g, k), x), a set of processes g belongs to the key."""
-    shape, processes, group = shape_of(item), Entries(frozenset, Scalar(PROCESS)), Scalar(t.GROUP)
+    shape, processes, group = infer_shape(item), Entries(frozenset, Scalar(PROCESS)), Scalar(t.GROUP)
     if not isinstance(shape, Fields) or len(shape.parts) != 2 or isinstance(shape.parts[1], Fields):
         return group if shape == processes else shape
     key, rest = shape.parts
@@ -74,43 +74,43 @@ def _entry_shape(item: Value) -> Shape:
     return Fields(shape.kind, (group if key == processes else key, rest))
 
 
-def widened(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
+def widen(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
     """Widen a shape to cover this value, for a model without queues: tuples of varying length lose their order."""
-    if isinstance(value, Row) and (known is None or (isinstance(known, Fields) and known.kind is value.kind)):
+    if isinstance(value, SymTuple) and (known is None or (isinstance(known, Fields) and known.kind is value.kind)):
         before = known.parts if known else (None,) * len(value.items)
         if len(before) == len(value.items):
-            return Fields(value.kind, tuple(widened(a, b, fixed) for a, b in zip(before, value.items, strict=True)))
+            return Fields(value.kind, tuple(widen(a, b, fixed) for a, b in zip(before, value.items, strict=True)))
     if (
         v.is_vector(value)
         and value.kind is tuple
         and (not known or (isinstance(known, Vector) and known.kind is tuple))
     ):
-        return Vector(tuple, widened(getattr(known, "item", None), value.branches[0].item))
+        return Vector(tuple, widen(getattr(known, "item", None), value.branches[0].item))
     was_tuple = known is None or getattr(known, "kind", None) in (tuple, sorted, AnyOrder)
     if not (was_tuple and v.is_a(value, tuple)) or isinstance(known, Vector):
-        return join(known, shape_of(value, fixed))
-    with suppress(Outside):
-        if not has_queue(both := join(known, shape_of(value))):
+        return join(known, infer_shape(value, fixed))
+    with suppress(Unsupported):
+        if not has_queue(both := join(known, infer_shape(value))):
             return both
-    items = (*v.branches(generic(known, "") if known else v.pair()), *v.branches(value))
+    items = (*v.branches(arbitrary_value(known, "") if known else v.tuple_of()), *v.branches(value))
     return Entries(AnyOrder, reduce(join, (_entry_shape(b.item) for b in items)) if items else None)
 
 
-STORABLE = "store numbers, tuples with one item for each process, frozensets, and tuple(sorted(...))"
+STORABLE_ADVICE = "store numbers, tuples with one item for each process, frozensets, and tuple(sorted(...))"
 
 
 def join(a: Shape | None, b: Shape) -> Shape:
     """Return a shape that covers the values of both. Raises Unsupported if there is none."""
     if a is None or a == b or (isinstance(b, Scalar) and a == Scalar(b.sort, is_key=False)):
         return a or b
-    a, b = (shape_of(s.value) if isinstance(s, Fixed) else s for s in (a, b))
+    a, b = (infer_shape(s.value) if isinstance(s, Fixed) else s for s in (a, b))
     if Fixed(None) in (a, b):
-        return _or_none(b if a == Fixed(None) else a)
+        return _make_optional(b if a == Fixed(None) else a)
     if any(isinstance(s, Fields) and s.kind is v.Maybe for s in (a, b)):
-        return _or_none(join(_or_none(a).parts[1], _or_none(b).parts[1]))
+        return _make_optional(join(_make_optional(a).parts[1], _make_optional(b).parts[1]))
     texts: list[Any] = [s.value if isinstance(s, Fixed) else getattr(s, "kind", None) for s in (a, b)]
     if all(isinstance(text, str | Words) for text in texts):
-        return Fields(Words(words := words_of(*texts)), (Scalar(BOOL),) * (len(words) - 1))
+        return Fields(Words(words := possible_words(*texts)), (Scalar(BOOL),) * (len(words) - 1))
     if isinstance(a, Scalar) and isinstance(b, Scalar) and {a.sort, b.sort} <= {INT, PROCESS}:
         return a if a == b else Scalar(INT)
     if isinstance(a, Fields) and isinstance(b, Fields) and a.kind is b.kind and len(a.parts) == len(b.parts):
@@ -125,8 +125,8 @@ def join(a: Shape | None, b: Shape) -> Shape:
         )
     if isinstance(a, Entries) and isinstance(b, Entries) and a.kind is b.kind:
         return a if b.item is None else Entries(a.kind, join(a.item, b.item))
-    first, second = (v.noun(generic(s, "")) for s in (a, b))
-    raise Outside(f"a stored value is {first} at one time and {second} at another", STORABLE)
+    first, second = (v.describe(arbitrary_value(s, "")) for s in (a, b))
+    raise Unsupported(f"a stored value is {first} at one time and {second} at another", STORABLE_ADVICE)
 
 
 def has_queue(shape: Shape | None) -> bool:
@@ -137,95 +137,97 @@ def has_queue(shape: Shape | None) -> bool:
     return is_queue or (isinstance(shape, Vector | Entries) and has_queue(shape.item))
 
 
-def ahead_in(shape: Entries, path: str) -> Symbol:
+def order_symbol(shape: Entries, path: str) -> Symbol:
     """Return the predicate on two keys of a queue that says whether the first entry is ahead of the second."""
     return Symbol(f"{path}.ahead", tuple(key.sort for key in shape.keys().values()) * 2, BOOL)
 
 
-def part_of(value: Value, place: tuple[int, ...]) -> Value:
+def get_part(value: Value, indexes: tuple[int, ...]) -> Value:
     """Return the part of nested tuples at a path of indexes."""
-    return part_of(value.items[place[0]], place[1:]) if place else value
+    return get_part(value.items[indexes[0]], indexes[1:]) if indexes else value
 
 
-def _with_parts(value: Value, parts: dict[tuple[int, ...], Term], place: tuple[int, ...] = ()) -> Value:
-    if isinstance(value, Row):
-        return Row(value.kind, tuple(_with_parts(x, parts, (*place, i)) for i, x in enumerate(value.items)))
-    return parts.get(place, value)
+def _with_parts(value: Value, parts: dict[tuple[int, ...], Term], indexes: tuple[int, ...] = ()) -> Value:
+    if isinstance(value, SymTuple):
+        return SymTuple(value.kind, tuple(_with_parts(x, parts, (*indexes, i)) for i, x in enumerate(value.items)))
+    return parts.get(indexes, value)
 
 
-def _read(path: str, at: tuple[Term, ...], sort: str) -> Term:
+def _apply_symbol(path: str, at: tuple[Term, ...], sort: str) -> Term:
     return Symbol(path, tuple(a.sort for a in at), sort)(*at)
 
 
-def generic(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value:
+def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value:
     """Return an arbitrary value of this shape, made of uninterpreted functions whose names begin with `path`."""
     if isinstance(shape, Fixed):
         return shape.value
     if isinstance(shape, Scalar):
-        return shape.value(_read(path, at, shape.sort))
+        return shape.value(_apply_symbol(path, at, shape.sort))
     if isinstance(shape, Fields):
-        parts = tuple(generic(part, name, at) for name, part in shape.named(path))
+        parts = tuple(arbitrary_value(part, name, at) for name, part in shape.with_paths(path))
         if isinstance(shape.kind, Words):
-            return Text(shape.kind, parts)
-        return v.Maybe(*parts) if shape.kind is v.Maybe else Row(shape.kind, parts)
+            return SymString(shape.kind, parts)
+        return v.Maybe(*parts) if shape.kind is v.Maybe else SymTuple(shape.kind, parts)
     if isinstance(shape, Vector):
-        return v.vector(shape.kind, lambda p: generic(shape.item, path, (*at, p)))
+        return v.vector(shape.kind, lambda p: arbitrary_value(shape.item, path, (*at, p)))
     if shape.kind is sorted:
-        found = generic(Entries(set, shape.item), path, at).branches
-        return Many(tuple, found, ascending=True, by_variables=begins_with_variables(found))
+        found = arbitrary_value(Entries(set, shape.item), path, at).branches
+        return SymCollection(tuple, found, ascending=True, by_variables=begins_with_variables(found))
     if shape.kind is AnyOrder:
-        return Many(tuple, generic(Entries(set, shape.item), path, at).branches)
+        return SymCollection(tuple, arbitrary_value(Entries(set, shape.item), path, at).branches)
     if shape.item is None:
-        return Many(shape.kind, (), ordered=shape.kind is tuple)
+        return SymCollection(shape.kind, (), ordered=shape.kind is tuple)
     bound = tuple(t.fresh(key.sort) for key in shape.keys().values())
-    item = _with_parts(generic(shape.item, f"{path}.entry", (*at, *bound)), _key_values(shape, bound))
-    branch = Branch(bound, _read(path, (*at, *bound), BOOL), item)
+    item = _with_parts(arbitrary_value(shape.item, f"{path}.entry", (*at, *bound)), _key_values(shape, bound))
+    branch = Branch(bound, _apply_symbol(path, (*at, *bound), BOOL), item)
     if shape.kind is not tuple:
-        return Many(shape.kind, (branch,), distinct=True)
+        return SymCollection(shape.kind, (branch,), distinct=True)
     if at:
-        raise Outside(
+        raise Unsupported(
             "a tuple of varying length is kept in a collection", "make it a field of the state, or a frozenset"
         )
-    return Many(tuple, (branch._replace(ahead=ahead_in(shape, path)),), ordered=True)
+    return SymCollection(tuple, (branch._replace(ahead=order_symbol(shape, path)),), ordered=True)
 
 
 def _key_values(shape: Entries, key: tuple[Term, ...]) -> dict[tuple[int, ...], Term]:
-    return {place: scalar.value(k) for (place, scalar), k in zip(shape.keys().items(), key, strict=True)}
+    return {indexes: scalar.value(k) for (indexes, scalar), k in zip(shape.keys().items(), key, strict=True)}
 
 
-def _entry(shape: Entries, value: Many, key: tuple[Term, ...], need: Need) -> tuple[Term, Value]:
+def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], require: Require) -> tuple[Term, Value]:
     """Return the formula "the collection has this key", and the entry, or None if it never has the key."""
     parts = _key_values(shape, key)
     keyed = tuple(
-        Branch(bound, t.and_(test, *(v.equal(part_of(x, at), k) for at, k in parts.items())), _with_parts(x, parts))
+        Branch(bound, t.and_(test, *(v.equal(get_part(x, at), k) for at, k in parts.items())), _with_parts(x, parts))
         for bound, test, x, _ in v.branches(value)
     )
-    cases = v.matching(Many(object, tuple(_single(branch, need) for branch in keyed)), lambda _: t.TRUE)
+    cases = v.find_by_key(
+        SymCollection(object, tuple(_make_unique(branch, require) for branch in keyed)), lambda _: t.TRUE
+    )
     for (one, a), (other, b) in combinations(cases, 2):
-        need(t.implies(t.and_(one, other), v.equal(a, b)), "two entries with the same key are equal")
-    return t.or_(*(test for test, _ in cases)), v.first_of(cases) if cases else None
+        require(t.implies(t.and_(one, other), v.equal(a, b)), "two entries with the same key are equal")
+    return t.or_(*(test for test, _ in cases)), v.merge_cases(cases) if cases else None
 
 
-def _single(branch: Branch, need: Need) -> Branch:
+def _make_unique(branch: Branch, require: Require) -> Branch:
     """Narrow a branch for one key to one entry. If a number stays open, as in dict(pairs), require it to be unique."""
     solution, test = t.solve(branch.bound, branch.test)
     item, left = v.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     if [x.sort for x in left] != [INT] or not any(left[0] in term.free for term in v.terms_of(item)):
         return branch
     only = t.greatest(left[0], test)
-    need(t.implies(test, t.eq(left[0], only)), "two entries with the same key are equal")
+    require(t.implies(test, t.eq(left[0], only)), "two entries with the same key are equal")
     return Branch((), t.exists(left, test), v.substitute(item, {left[0]: only}))
 
 
-def without_repeats(value: Many, need: Need) -> Many:
+def deduplicate(value: SymCollection, require: Require) -> SymCollection:
     """Rewrite a set or a dict as one branch that yields each entry once."""
     if value.distinct or [b.bound for b in value.branches] in ([], [()]):
         return value
-    shape = shape_of(value)
+    shape = infer_shape(value)
     assert isinstance(shape, Entries)
     key = tuple(t.fresh(scalar.sort) for scalar in shape.keys().values())
-    test, item = _entry(shape, value, key, need)
-    return Many(value.kind, () if test is t.FALSE else (Branch(key, test, item),), distinct=True)
+    test, item = _find_entry(shape, value, key, require)
+    return SymCollection(value.kind, () if test is t.FALSE else (Branch(key, test, item),), distinct=True)
 
 
 @dataclass(frozen=True)
@@ -237,8 +239,8 @@ class Cell:
     present: Term
 
 
-def cells(
-    shape: Shape, value: Value, path: str, need: Need, at: tuple[Term, ...] = (), present: Term = t.TRUE
+def to_cells(
+    shape: Shape, value: Value, path: str, require: Require, at: tuple[Term, ...] = (), present: Term = t.TRUE
 ) -> Iterator[Cell]:
     """Define the functions of `arbitrary_value(shape, path)` so that it equals `value`. None is an absent entry."""
     if isinstance(shape, Scalar):
@@ -248,43 +250,45 @@ def cells(
             process = t.as_process(value)
             assert process is not None and process[1] == shape.offset
             value = process[0]
-        yield Cell(_read(path, at, shape.sort).data, value, present)
+        yield Cell(_apply_symbol(path, at, shape.sort).data, value, present)
     elif isinstance(shape, Fields) and shape.kind is v.Maybe:
-        has, value = v.optional(value)
-        yield Cell(_read(f"{path}.test", at, BOOL).data, has, present)
-        given, blank = (cells(shape.parts[1], x, f"{path}.value", need, at, present) for x in (value, None))
+        has, value = v.split_optional(value)
+        yield Cell(_apply_symbol(f"{path}.test", at, BOOL).data, has, present)
+        given, blank = (to_cells(shape.parts[1], x, f"{path}.value", require, at, present) for x in (value, None))
         yield from (Cell(a.symbol, t.ite(has, a.value, b.value), a.present) for a, b in zip(given, blank, strict=True))
     elif isinstance(shape, Fields):
         if isinstance(shape.kind, Words) and value is not None:
-            value = v.pair(*(is_word(value, word) for word in shape.kind))
-        for i, (name, part) in enumerate(shape.named(path)):
-            yield from cells(part, value and value.items[i], name, need, at, present)
+            value = v.tuple_of(*(is_word(value, word) for word in shape.kind))
+        for i, (name, part) in enumerate(shape.with_paths(path)):
+            yield from to_cells(part, value and value.items[i], name, require, at, present)
     elif isinstance(shape, Vector):
         axis = t.variable(f"axis{len(at)}", PROCESS)
-        yield from cells(shape.item, value and value.at(axis), path, need, (*at, axis), present)
+        yield from to_cells(shape.item, value and value.at(axis), path, require, (*at, axis), present)
     elif isinstance(shape, Entries) and shape.item is not None:
         key = tuple(t.variable(f"axis{i}", scalar.sort) for i, scalar in enumerate(shape.keys().values(), len(at)))
-        test, item = _entry(shape, value or Many(set, ()), key, lambda c, text: need(t.implies(present, c), text))
-        yield Cell(_read(path, (*at, *key), BOOL).data, test, present)
-        yield from cells(beside_keys(shape), item, f"{path}.entry", need, (*at, *key), t.and_(present, test))
+        test, item = _find_entry(
+            shape, value or SymCollection(set, ()), key, lambda c, text: require(t.implies(present, c), text)
+        )
+        yield Cell(_apply_symbol(path, (*at, *key), BOOL).data, test, present)
+        yield from to_cells(non_key_shape(shape), item, f"{path}.entry", require, (*at, *key), t.and_(present, test))
         if shape.kind in (tuple, sorted, AnyOrder):
-            twice = v.several(_with_key(shape, value or v.pair(), key))
-            need(t.not_(t.and_(present, twice)), "no two entries of a stored tuple have the same numbers")
+            twice = v.has_several(_restrict_to_key(shape, value or v.tuple_of(), key))
+            require(t.not_(t.and_(present, twice)), "no two entries of a stored tuple have the same numbers")
         if shape.kind is tuple:
-            yield _order(shape, value or v.pair(), ahead_in(shape, path))
+            yield _order_cell(shape, value or v.tuple_of(), order_symbol(shape, path))
 
 
-def _with_key(shape: Entries, value: Value, key: tuple[Term, ...]) -> list[Branch]:
+def _restrict_to_key(shape: Entries, value: Value, key: tuple[Term, ...]) -> list[Branch]:
     parts = _key_values(shape, key).items()
     return [
-        b._replace(test=t.and_(b.test, *(v.equal(part_of(b.item, at), x) for at, x in parts)))
+        b._replace(test=t.and_(b.test, *(v.equal(get_part(b.item, at), x) for at, x in parts)))
         for b in v.branches(value)
     ]
 
 
-def _order(shape: Entries, value: Value, ahead: Symbol) -> Cell:
+def _order_cell(shape: Entries, value: Value, ahead: Symbol) -> Cell:
     half = len(ahead.takes) // 2
-    firsts, seconds = (_with_key(shape, value, key) for key in (ahead.axes[:half], ahead.axes[half:]))
+    firsts, seconds = (_restrict_to_key(shape, value, key) for key in (ahead.axes[:half], ahead.axes[half:]))
     cases = [
         t.exists(a.bound + b.bound, t.and_(a.test, b.test, order))
         for i, a in enumerate(firsts)
@@ -294,13 +298,13 @@ def _order(shape: Entries, value: Value, ahead: Symbol) -> Cell:
     return Cell(ahead, t.or_(*cases), t.TRUE)
 
 
-def beside_keys(shape: Entries) -> Shape:
+def non_key_shape(shape: Entries) -> Shape:
     """Return the shape of an entry with the parts of its key blanked out."""
     keys = shape.keys()
 
-    def visit(part: Any, place: tuple[int, ...]) -> Shape:
+    def visit(part: Any, indexes: tuple[int, ...]) -> Shape:
         if isinstance(part, Fields):
-            return Fields(part.kind, tuple(visit(inner, (*place, i)) for i, inner in enumerate(part.parts)))
-        return Fixed(None) if place in keys else part
+            return Fields(part.kind, tuple(visit(inner, (*indexes, i)) for i, inner in enumerate(part.parts)))
+        return Fixed(None) if indexes in keys else part
 
     return visit(shape.item, ())

@@ -13,15 +13,15 @@ from typing import Any, NamedTuple
 
 import z3
 
-from precede.proofs.answering import TimeIsUp, Undecided, has_model
+from precede.proofs.answering import DeadlineExceeded, Undecided, has_model
 
-from .operator_axioms import axioms_of
+from .operator_axioms import operator_axioms
 from .terms import BOOL, FALSE, TRUE, Binder, Term, not_
 
 PRELUDE = """(declare-sort Process 0) (declare-sort Group 0)
 (define-fun max ((a Int) (b Int)) Int (ite (<= a b) b a))
 (define-fun min ((a Int) (b Int)) Int (ite (<= a b) a b))"""
-HARD = 1_000_000
+RETRY_THRESHOLD = 1_000_000
 """A query that stays undecided at this resource limit gets a third more, with Z3's relevancy filter turned off. That is
 slower for most queries, but decides some about nested maxima."""
 
@@ -33,7 +33,7 @@ class Script:
         self.lines = [PRELUDE]
         self._names: dict[Any, str] = {}
 
-    def text(self, term: Term, bound: Sequence[Term] = ()) -> str:
+    def render(self, term: Term, bound: Sequence[Term] = ()) -> str:
         """Render a term, with each shared subterm written once, and add the declarations it needs to `lines`."""
         done = {v: str(v.data) for v in bound}
         lets: list[str] = []
@@ -42,7 +42,7 @@ class Script:
             if t.op == "const":
                 return str(t.data).lower() if t.sort == BOOL or t.data >= 0 else f"(- {-t.data})"
             if t not in done:
-                done[t] = t.op if t.data is None else self._declared(t)
+                done[t] = t.op if t.data is None else self._declare(t)
                 if t.args:
                     call = f"({done[t]} {' '.join(map(visit, t.args))})"
                     done[t] = f"s{len(lets)}"
@@ -52,21 +52,21 @@ class Script:
         last = visit(term)
         return "".join(lets) + last + ")" * len(lets)
 
-    def _declared(self, term: Term) -> str:
+    def _declare(self, term: Term) -> str:
         key = term.op, term.sort, term.data
         if key not in self._names:
             name = self._names[key] = f"f{len(self._names)}"
             if term.op != "exists":
                 self.lines.append(f"(declare-fun {name} ({' '.join(a.sort for a in term.args)}) {term.sort})")
             if term.op in ("exists", "greatest"):
-                self.lines.append(self._definition(name, term.op, term.data))
-            for axiom in axioms_of(term):
-                self.lines.append(f"(assert {self.text(axiom)})")
+                self.lines.append(self._define_binder(name, term.op, term.data))
+            for axiom in operator_axioms(term):
+                self.lines.append(f"(assert {self.render(axiom)})")
         return self._names[key]
 
-    def _definition(self, name: str, op: str, binder: Binder) -> str:
+    def _define_binder(self, name: str, op: str, binder: Binder) -> str:
         params, bound = (" ".join(f"({v.data} {v.sort})" for v in part) for part in binder[:2])
-        body = self.text(binder.body, (*binder.params, *binder.bound))
+        body = self.render(binder.body, (*binder.params, *binder.bound))
         if op == "exists":
             return f"(define-fun {name} ({params}) Bool (exists ({bound}) {body}))"
         number = binder.bound[0].data
@@ -75,7 +75,7 @@ class Script:
         return f"(assert (forall ({params} {bound}) (=> {body} {is_greatest})))"
 
 
-class Reply(NamedTuple):
+class SolverResult(NamedTuple):
     """`follows` is None if Z3 cannot decide. `used` has the indexes of the optional hypotheses in the unsat core."""
 
     follows: bool | None
@@ -83,50 +83,50 @@ class Reply(NamedTuple):
 
 
 @lru_cache(maxsize=1)
-def _parsed(formulas: tuple[Term, ...], thread: int) -> z3.AstVector:
+def _parse(formulas: tuple[Term, ...], thread: int) -> z3.AstVector:
     """Parse the formulas in a new Z3 context. Only the same query, repeated with another seed, shares it."""
     script = Script()
-    asserted = [f"(assert {script.text(term)})" for term in formulas]
+    asserted = [f"(assert {script.render(term)})" for term in formulas]
     return z3.parse_smt2_string("\n".join([*script.lines, *asserted]), ctx=z3.Context())
 
 
-def decide(
-    given: Sequence[Term], goal: Term, optional: Sequence[Term] = (), *, work: int, seed: int = 0,
+def check_implication(
+    hypotheses: Sequence[Term], goal: Term, optional: Sequence[Term] = (), *, resource_limit: int, seed: int = 0,
     deadline: float | None = None,
-) -> Reply:  # fmt: skip
+) -> SolverResult:  # fmt: skip
     """Check whether the hypotheses imply the goal for all values of the free variables, within a resource limit.
 
     Raises TimeoutError after the `deadline`, a time of `time.monotonic()`, and KeyboardInterrupt at Ctrl-C.
     """
     if goal is TRUE:
-        return Reply(True)
-    formulas = (*optional, *given, not_(goal))
-    reply = _reply(formulas, len(optional), deadline, rlimit=work, random_seed=seed)
-    if reply.follows is None and work >= HARD:
-        return _reply(formulas, len(optional), deadline, rlimit=work // 3, random_seed=seed, relevancy=0)
+        return SolverResult(True)
+    formulas = (*optional, *hypotheses, not_(goal))
+    reply = _run_solver(formulas, len(optional), deadline, rlimit=resource_limit, random_seed=seed)
+    if reply.follows is None and resource_limit >= RETRY_THRESHOLD:
+        return _run_solver(formulas, len(optional), deadline, rlimit=resource_limit // 3, random_seed=seed, relevancy=0)
     return reply
 
 
-def _reply(formulas: tuple[Term, ...], optional: int, deadline: float | None, **settings: int) -> Reply:
-    parsed = _parsed(formulas, get_ident())
+def _run_solver(formulas: tuple[Term, ...], optional: int, deadline: float | None, **settings: int) -> SolverResult:
+    parsed = _parse(formulas, get_ident())
     solver = z3.SimpleSolver(ctx=parsed.ctx)
     solver.set(**settings)
-    for place, formula in enumerate(parsed, len(formulas) - len(parsed)):
-        if 0 <= place < optional:
-            solver.assert_and_track(formula, f"h{place}")
+    for index, formula in enumerate(parsed, len(formulas) - len(parsed)):
+        if 0 <= index < optional:
+            solver.assert_and_track(formula, f"h{index}")
         else:
             solver.add(formula)
     try:
         if has_model(solver, deadline):
-            return Reply(False)
-    except TimeIsUp:
+            return SolverResult(False)
+    except DeadlineExceeded:
         raise TimeoutError from None
     except Undecided:
-        return Reply(None)
-    return Reply(True, tuple(sorted(int(name.decl().name()[1:]) for name in solver.unsat_core())))
+        return SolverResult(None)
+    return SolverResult(True, tuple(sorted(int(name.decl().name()[1:]) for name in solver.unsat_core())))
 
 
 @lru_cache(maxsize=4096)
-def valid(formula: Term) -> bool:
+def is_valid(formula: Term) -> bool:
     """Return whether Z3 proves the formula valid within a small resource limit."""
-    return formula is not FALSE and decide((), formula, work=100_000).follows is True
+    return formula is not FALSE and check_implication((), formula, resource_limit=100_000).follows is True

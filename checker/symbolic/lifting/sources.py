@@ -13,21 +13,21 @@ from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
 
 from ...loading.labels import instrument
-from .outside import Outside
-from .rewriting import simplified
+from .outside import Unsupported
+from .rewriting import desugar
 
 Definition = ast.FunctionDef | ast.Lambda
 
 
-def definition_of(function: FunctionType) -> Definition:
+def find_definition(function: FunctionType) -> Definition:
     """Return the syntax tree of a function. Raises Outside if its source is missing, or has changed since loading."""
     code = function.__code__
     if function.__builtins__ is not vars(builtins):
-        raise Outside(f"{code.co_name} has built-ins of its own", "define it with `def` in a file")
+        raise Unsupported(f"{code.co_name} has built-ins of its own", "define it with `def` in a file")
     linecache.checkcache(code.co_filename)
     source = "".join(linecache.getlines(code.co_filename))
     if source and not _compiles_to(source, code, function.__globals__.get("@pytest_ar")):
-        error = Outside(f"the source of {code.co_name} differs from the loaded code", "load the file again")
+        error = Unsupported(f"the source of {code.co_name} differs from the loaded code", "load the file again")
         raise error.at((code.co_filename, code.co_firstlineno))
     found = [
         node
@@ -36,13 +36,13 @@ def definition_of(function: FunctionType) -> Definition:
         and min(n.lineno for n in (node, *getattr(node, "decorator_list", ()))) == code.co_firstlineno
     ]
     if len(found) != 1:
-        raise Outside(f"the source of {code.co_name} is not found", "define it with `def` in a file")
+        raise Unsupported(f"the source of {code.co_name} is not found", "define it with `def` in a file")
     return found[0]
 
 
 @lru_cache(maxsize=64)
 def _definitions(source: str) -> list[Definition]:
-    return [node for node in dict.fromkeys(ast.walk(simplified(ast.parse(source)))) if isinstance(node, Definition)]
+    return [node for node in dict.fromkeys(ast.walk(desugar(ast.parse(source)))) if isinstance(node, Definition)]
 
 
 @lru_cache(maxsize=1024)

@@ -13,18 +13,18 @@ from . import scopes
 from . import terms as t
 from . import values as v
 from .expressions import Expressions
-from .library import CHANGES, NOTHING
+from .library import EMPTY_TUPLE, MUTATING_METHODS
 from .preconditions import components, require_eager
-from .scopes import YIELDED, Closure, Definition, Exit, Method, Scope, Spread
-from .solver import valid
+from .scopes import YIELDED, BoundMethod, Closure, Definition, Exit, Scope, StarArgument
+from .solver import is_valid
 from .terms import Term
-from .values import Outside, Value
+from .values import Unsupported, Value
 
 Flow = tuple[Term, list[Exit]]
 """The condition under which a block runs to its end, and its early exits."""
-MOST_CALLS, MOST_RECURSIVE_CALLS = 20, 4
-ONE_TURN = "the `while` loop ends after one turn"
-GOES_ON: Flow = (t.TRUE, [])
+MAX_CALL_DEPTH, MAX_RECURSIVE_CALLS = 20, 4
+ONE_ITERATION = "the `while` loop ends after one turn"
+FALLS_THROUGH: Flow = (t.TRUE, [])
 
 
 class Statements(Expressions):
@@ -32,249 +32,267 @@ class Statements(Expressions):
 
     def __init__(self) -> None:
         super().__init__()
-        self._calls, self._last_new = list[Definition](), 0
-        self._new_results: dict[ast.expr, int] = {}
+        self._calls, self._last_fresh_depth = list[Definition](), 0
+        self._fresh_depth_by_call: dict[ast.expr, int] = {}
 
     def call_at(self, node: ast.expr, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate the call at this node, and record whether a helper function returns a new collection."""
         result, inner = (
             self.call(function, args, keywords),
-            function.function if isinstance(function, Method) else function,
+            function.function if isinstance(function, BoundMethod) else function,
         )
-        is_helper = isinstance(inner, Closure) or (isinstance(inner, FunctionType) and not _is_standard(inner))
-        self._new_results[node] = min(self._new_results.get(node, 99), self._last_new * is_helper)
+        is_helper = isinstance(inner, Closure) or (isinstance(inner, FunctionType) and not _is_stdlib(inner))
+        self._fresh_depth_by_call[node] = min(
+            self._fresh_depth_by_call.get(node, 99), self._last_fresh_depth * is_helper
+        )
         return result
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate `function(*args, **keywords)`. Raises Unsupported."""
-        if isinstance(function, Method):
+        if isinstance(function, BoundMethod):
             if isinstance(function.function, str):
-                return self.method(function.receiver, function.function, args, keywords)
+                return self.call_method(function.receiver, function.function, args, keywords)
             return self.call(function.function, [function.receiver, *args], keywords)
         if isinstance(function, Closure):
-            given = _parameters(function.node, function.defaults, args, keywords)
-            return self._run(function.node, function.scope.function, given, function.scope)
-        if not isinstance(function, FunctionType) or _is_standard(function):
+            parameters = _bind_parameters(function.node, function.defaults, args, keywords)
+            return self._execute_function(function.node, function.scope.function, parameters, function.scope)
+        if not isinstance(function, FunctionType) or _is_stdlib(function):
             return super().call(function, args, keywords)
-        node, names = scopes.definition_of(function), function.__code__.co_varnames[: function.__code__.co_argcount]
+        node, names = scopes.find_definition(function), function.__code__.co_varnames[: function.__code__.co_argcount]
         defaults = dict(zip(names[::-1], (function.__defaults__ or ())[::-1], strict=False))
-        defaults = {name: scopes.lifted(x) for name, x in (defaults | (function.__kwdefaults__ or {})).items()}
-        return self._run(node, function, _parameters(node, defaults, args, keywords), None)
+        defaults = {name: scopes.to_symbolic(x) for name, x in (defaults | (function.__kwdefaults__ or {})).items()}
+        return self._execute_function(node, function, _bind_parameters(node, defaults, args, keywords), None)
 
-    def _run(self, node: Definition, function: FunctionType, given: dict[str, Value], outer: Scope | None) -> Value:
+    def _execute_function(
+        self, node: Definition, function: FunctionType, parameters: dict[str, Value], outer: Scope | None
+    ) -> Value:
         body = node.body if isinstance(node.body, list) else [ast.copy_location(ast.Return(node.body), node)]
         everything = [n for statement in body for n in ast.walk(statement)]
         for n in everything:
             if isinstance(n, ast.Global | ast.Nonlocal):
-                error = Outside(f"`{ast.unparse(n)}` is used", "pass values as arguments and results")
+                error = Unsupported(f"`{ast.unparse(n)}` is used", "pass values as arguments and results")
                 raise error.at((function.__code__.co_filename, n.lineno))
-        if self._calls.count(node) >= MOST_RECURSIVE_CALLS:  # the formulas may double in size with each call
-            raise Outside(f"a function calls itself {MOST_RECURSIVE_CALLS} times or more", "write it without recursion")
-        if len(self._calls) >= MOST_CALLS:
-            raise Outside(f"calls are nested more than {MOST_CALLS} deep", "write it without recursion")
-        scope = Scope(function, given, frozenset([*given, *scopes.local_names(body), YIELDED]), outer)
-        scope.captured = frozenset(scopes.mentioned(*(n for n in everything if isinstance(n, Definition))))
+        if self._calls.count(node) >= MAX_RECURSIVE_CALLS:  # the formulas may double in size with each call
+            raise Unsupported(
+                f"a function calls itself {MAX_RECURSIVE_CALLS} times or more", "write it without recursion"
+            )
+        if len(self._calls) >= MAX_CALL_DEPTH:
+            raise Unsupported(f"calls are nested more than {MAX_CALL_DEPTH} deep", "write it without recursion")
+        scope = Scope(function, parameters, frozenset([*parameters, *scopes.local_names(body), YIELDED]), outer)
+        scope.captured = frozenset(scopes.mentioned_names(*(n for n in everything if isinstance(n, Definition))))
         scope.iterators_before = len(self.iterators)
-        if generates := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in scopes.own_nodes(body)):
-            scope.variables[YIELDED] = NOTHING
+        if generates := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in scopes.walk_scope(body)):
+            scope.variables[YIELDED] = EMPTY_TUPLE
         self._calls.append(node)
         try:
-            with self.inside(scope), self.at(node):
-                _, exits = self.block([*body, ast.copy_location(ast.Return(None), node)])
+            with self.in_scope(scope), self.at_node(node):
+                _, exits = self.execute_block([*body, ast.copy_location(ast.Return(None), node)])
                 if not exits:
-                    raise Outside("the function always raises an error", "let it return a value")
-                result = v.first_of([(one.test, one.value) for one in exits])
+                    raise Unsupported("the function always raises an error", "let it return a value")
+                result = v.merge_cases([(one.test, one.value) for one in exits])
                 if any(isinstance(x, Closure) for x in components(result)) or (
                     len(exits) > 1 and isinstance(result, v.Transient)
                 ):
-                    raise Outside(f"{v.noun(result)} is returned", "return numbers, tuples and sets")
+                    raise Unsupported(f"{v.describe(result)} is returned", "return numbers, tuples and sets")
                 scope.variables = {}  # they are those of the last branch: a local function must not read them later
-                self._last_new = 0 if generates else scope.returns_new
-                return self.once(result) if generates else result
+                self._last_fresh_depth = 0 if generates else scope.fresh_result_depth
+                return self.make_iterator(result) if generates else result
         finally:
             self._calls.pop()
 
-    def block(self, statements: Sequence[ast.stmt]) -> Flow:
+    def execute_block(self, statements: Sequence[ast.stmt]) -> Flow:
         """Execute statements in sequence."""
         reached, exits = t.TRUE, []
         for statement in statements:
             if reached is not t.FALSE:
-                with self.assuming(reached), self.at(statement):
-                    goes_on, more = self.statement(statement)
-                exits += only_if(reached, more)
-                reached = t.and_(reached, goes_on)
+                with self.assuming(reached), self.at_node(statement):
+                    falls_through, more = self.execute(statement)
+                exits += guard_exits(reached, more)
+                reached = t.and_(reached, falls_through)
         return reached, exits
 
-    def statement(self, node: ast.stmt) -> Flow:
+    def execute(self, node: ast.stmt) -> Flow:
         """Execute one statement."""
         match node:
             case ast.Pass() | ast.Expr(ast.Constant()) | ast.AnnAssign(ast.Name(), value=None):
                 pass
             case ast.Return(source):
-                result = source and self.value(source)
+                result = source and self.evaluate(source)
                 own = (
                     isinstance(source, ast.Name)
                     and source.id not in self.scope.captured
                     and self.scope.owned.get(source.id)
                 )
-                self.scope.returns_new = min(self.scope.returns_new, own or (self._fresh(source) if source else 0))
-                result = self.variable(YIELDED) if YIELDED in self.scope.variables else result
+                self.scope.fresh_result_depth = min(
+                    self.scope.fresh_result_depth, own or (self._fresh_depth(source) if source else 0)
+                )
+                result = self.look_up_name(YIELDED) if YIELDED in self.scope.variables else result
                 return t.FALSE, [Exit(ast.Return, t.TRUE, result)]
             case ast.Continue() | ast.Break():
                 return t.FALSE, [Exit(type(node), t.TRUE, (dict(self.scope.variables), dict(self.scope.owned)))]
             case ast.If(test, yes, no):
                 return self._if(self._condition(test), yes, no)
-            case ast.While(_, body, []) if self.choices and not scopes.jumps(body):
+            case ast.While(_, body, []) if self.choices and not scopes.has_jump(body):
                 return self._while(node)
-            case ast.While(test, _, []) if self.test(test) is t.FALSE:
+            case ast.While(test, _, []) if self.evaluate_test(test) is t.FALSE:
                 pass
             case ast.Assert(test):
-                self.need(self.test(test), "the assertion holds")
+                self.require(self.evaluate_test(test), "the assertion holds")
             case ast.Raise():
-                self.need(t.FALSE, "the error is not raised")
+                self.require(t.FALSE, "the error is not raised")
                 return t.FALSE, []
             case ast.FunctionDef(name=name, decorator_list=[]):
-                self.bind(name, self.closure(node))
+                self.bind(name, self.make_closure(node))
             case ast.Assign([target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [key], [])) if (
-                not scopes.assigned([key])
+                not scopes.assigned_names([key])
             ):
-                whole, index = self.value(owner), self.value(key)
-                self._change(owner, self.changed(whole, "pop", [index]), None)
+                whole, index = self.evaluate(owner), self.evaluate(key)
+                self._store_mutation(owner, self.mutate(whole, "pop", [index]), None)
                 self.assign(target, self.item(whole, index))
             case ast.Assign([_, _, *_] as targets, source):
-                shared = self.kept(source)
+                shared = self.evaluate_for_storing(source)
                 for one in targets:
                     self.assign(one, shared)
             case ast.Assign([target], source) | ast.AnnAssign(target, _, ast.expr() as source):
                 self._assignment(target, source)
             case ast.AugAssign(target, op, source):
-                old, new = self.present(self.value(target)), self.kept(source)
+                old, new = self.unwrap(self.evaluate(target)), self.evaluate_for_storing(source)
                 if isinstance(old, v.Transient):
-                    raise Outside(f"{old.noun} is changed in place", "write the whole value in one expression")
+                    raise Unsupported(f"{old.noun} is changed in place", "write the whole value in one expression")
                 if v.is_a(old, list, set, dict):
                     extends = old.kind is list and isinstance(op, ast.Add)
-                    after = self.changed(old, "extend", [new]) if extends else self.binary(type(op), old, new)
-                    self._change(target, after, 0 if scopes.mutable_depth(after) > 1 else None)
+                    after = self.mutate(old, "extend", [new]) if extends else self.binary(type(op), old, new)
+                    self._store_mutation(target, after, 0 if scopes.mutable_depth(after) > 1 else None)
                 else:
                     self.assign(target, self.binary(type(op), old, new))
             case ast.Delete([ast.Subscript(owner, key)]):
-                self._change(owner, self.changed(self.value(owner), "pop", [self.value(key)]), None)
+                self._store_mutation(owner, self.mutate(self.evaluate(owner), "pop", [self.evaluate(key)]), None)
             case ast.Expr(ast.Yield(ast.expr() as source) | ast.YieldFrom(source) as how):
-                more = v.pair(self.kept(source)) if isinstance(how, ast.Yield) else self.items(self.kept(source))
-                self.scope.variables[YIELDED] = self.concatenated(tuple, (self.variable(YIELDED), more))
-            case ast.Expr(ast.Call(ast.Attribute(owner, name), args, [])) if name in CHANGES:
-                after = self.changed(self.value(owner), name, [self.kept(arg) for arg in args])
-                self._change(owner, after, self._fresh(args[0]) if name == "append" else 0)
+                more = (
+                    v.tuple_of(self.evaluate_for_storing(source))
+                    if isinstance(how, ast.Yield)
+                    else self.iterate(self.evaluate_for_storing(source))
+                )
+                self.scope.variables[YIELDED] = self.concatenate(tuple, (self.look_up_name(YIELDED), more))
+            case ast.Expr(ast.Call(ast.Attribute(owner, name), args, [])) if name in MUTATING_METHODS:
+                after = self.mutate(self.evaluate(owner), name, [self.evaluate_for_storing(arg) for arg in args])
+                self._store_mutation(owner, after, self._fresh_depth(args[0]) if name == "append" else 0)
             case ast.Expr(source):
-                self.value(source)
+                self.evaluate(source)
             case _:
                 first = ast.unparse(node).splitlines()[0][:60]
-                raise Outside(f"the statement `{first}` is not understood", "use assignments, `if`, `for` and `return`")
-        return GOES_ON
+                raise Unsupported(
+                    f"the statement `{first}` is not understood", "use assignments, `if`, `for` and `return`"
+                )
+        return FALLS_THROUGH
 
     def _condition(self, node: ast.expr) -> Term:
-        self.scope.testing = self.path
-        test, self.scope.testing = self.test(node), None
+        self.scope.test_path = self.path
+        test, self.scope.test_path = self.evaluate_test(node), None
         return test
 
     def _while(self, node: ast.While) -> Flow:
         """Execute the loop as an `if`, with the proof obligation that there is no second iteration."""
         test = self._condition(node.test)
-        flow = self._if(t.TRUE if test is not t.FALSE and valid(t.implies(self.path, test)) else test, node.body, [])
+        flow = self._if(t.TRUE if test is not t.FALSE and is_valid(t.implies(self.path, test)) else test, node.body, [])
         if (again := t.and_(test, flow[0])) is not t.FALSE:
             with self.assuming(again):
-                self.need(t.not_(self._condition(node.test)), ONE_TURN)
-        for name in scopes.assigned([node.test]):
-            self.bind(name, Outside(f"{name} is read after its loop", "give it a new value"))
+                self.require(t.not_(self._condition(node.test)), ONE_ITERATION)
+        for name in scopes.assigned_names([node.test]):
+            self.bind(name, Unsupported(f"{name} is read after its loop", "give it a new value"))
         return flow
 
     def _if(self, test: Term, yes: Sequence[ast.stmt], no: Sequence[ast.stmt]) -> Flow:
         if test.op == "const":
-            return self.block(yes if test.data else no)
+            return self.execute_block(yes if test.data else no)
         scope, ends, exits, flows = self.scope, [], [], []
         before = scope.variables, scope.owned
         for case, body in ((test, yes), (t.not_(test), no)):
             scope.variables, scope.owned = dict(before[0]), dict(before[1])
             with self.assuming(case):
-                goes_on, more = self.block(body)
-            flows.append(goes_on)
-            exits += only_if(case, more)
-            if goes_on is not t.FALSE:
+                falls_through, more = self.execute_block(body)
+            flows.append(falls_through)
+            exits += guard_exits(case, more)
+            if falls_through is not t.FALSE:
                 ends.append((case, (scope.variables, scope.owned)))
-        self.rejoin(ends)
+        self.merge_branches(ends)
         return t.ite(test, *flows), exits
 
-    def rejoin(self, ends: list[tuple[Term, Any]]) -> None:
+    def merge_branches(self, ends: list[tuple[Term, Any]]) -> None:
         """Merge the variables of several branches. Each is given as (condition, (variables, owned))."""
         if not ends:
             return
         variables: dict[str, Value] = {}
         for name in ends[0][1][0]:
-            if all(name in theirs for _, (theirs, _) in ends):
-                cases = [(test, theirs[name]) for test, (theirs, _) in ends]
+            if all(name in values for _, (values, _) in ends):
+                cases = [(test, values[name]) for test, (values, _) in ends]
                 try:
-                    variables[name] = next((x for _, x in cases if isinstance(x, Outside)), None) or v.first_of(cases)
-                except Outside as error:
-                    variables[name] = error.at(self.place)
-        if any(theirs.keys() != variables.keys() for _, (theirs, _) in ends):
+                    variables[name] = next((x for _, x in cases if isinstance(x, Unsupported)), None) or v.merge_cases(
+                        cases
+                    )
+                except Unsupported as error:
+                    variables[name] = error.at(self.location)
+        if any(values.keys() != variables.keys() for _, (values, _) in ends):
             for value in variables.values():  # `bind` would not notice a change of a variable that is dropped here
-                if isinstance(value, v.Maybe) and isinstance(value.value, scopes.Once):
+                if isinstance(value, v.Maybe) and isinstance(value.value, scopes.OneShotIterator):
                     value.value.spent = True
         self.scope.variables = variables
         self.scope.owned = {name: min(owned.get(name, 0) for _, (_, owned) in ends) for name in variables}
 
-    def kept(self, source: ast.expr) -> Value:
+    def evaluate_for_storing(self, source: ast.expr) -> Value:
         """Evaluate an expression whose value will be stored. Lists that it may alias can no longer be mutated."""
-        value = self.value(source)
-        if scopes.mutable_depth(value) > self._fresh(source):
-            self.disown(source)
+        value = self.evaluate(source)
+        if scopes.mutable_depth(value) > self._fresh_depth(source):
+            self.mark_aliased(source)
         return value
 
-    def disown(self, source: ast.expr) -> None:
+    def mark_aliased(self, source: ast.expr) -> None:
         """Forbid the mutation of every variable that the expression mentions."""
-        for name in scopes.mentioned(source):
+        for name in scopes.mentioned_names(source):
             self.scope.owned.pop(name, None)
 
-    def _fresh(self, node: ast.expr, within: bool = False) -> int:
+    def _fresh_depth(self, node: ast.expr, within: bool = False) -> int:
         """Return the number of nesting levels at which the expression certainly creates new collections. `within` says
         whether it stands in a comprehension."""
         match node:
             case ast.ListComp(inner) | ast.DictComp(_, inner):
-                shadows = {"list", "set", "dict", "sorted", "map"} & set(scopes.assigned(node.generators))
-                return 1 if shadows else 1 + self._fresh(inner, within=True)
+                shadows = {"list", "set", "dict", "sorted", "map"} & set(scopes.assigned_names(node.generators))
+                return 1 if shadows else 1 + self._fresh_depth(inner, within=True)
             case ast.List(parts):
-                return 1 + min((self._fresh(part, within) for part in parts), default=9)
+                return 1 + min((self._fresh_depth(part, within) for part in parts), default=9)
             case ast.IfExp(_, yes, no):
-                return min(self._fresh(yes, within), self._fresh(no, within))
+                return min(self._fresh_depth(yes, within), self._fresh_depth(no, within))
             case ast.Dict([]):
                 return 10
             case ast.Call(ast.Name("list"), [ast.Call(ast.Name("map"), [ast.Name("list"), _])]):
-                return 2 if self.variable("list") is list and self.variable("map") is map else 0
+                return 2 if self.look_up_name("list") is list and self.look_up_name("map") is map else 0
             case ast.Call(ast.Name("list" | "set" | "dict" | "sorted" as name)):
-                return int(self.variable(name) in (list, set, dict, sorted))
+                return int(self.look_up_name(name) in (list, set, dict, sorted))
             case ast.Call(ast.Attribute(ast.Name(name), "copy"), []):
                 return int(v.is_a(self.scope.variables.get(name), list, set, dict) and not within)
             case ast.Subscript(_, ast.Slice()):
                 return 1
             case ast.Call(ast.Attribute(ast.Name("dict"), "fromkeys")):
-                return int(self.variable("dict") is dict)
+                return int(self.look_up_name("dict") is dict)
             case ast.Call():
-                return self._new_results.get(node, 0)
+                return self._fresh_depth_by_call.get(node, 0)
         return int(isinstance(node, ast.Dict | ast.Set | ast.SetComp | ast.BinOp))
 
     def _assignment(self, target: ast.expr, source: ast.expr) -> None:
         match target, source:
-            case ast.Tuple(parts), ast.Call(ast.Name("map"), [ast.Name(kind), _]) if self.variable(
+            case ast.Tuple(parts), ast.Call(ast.Name("map"), [ast.Name(kind), _]) if self.look_up_name(
                 "map"
-            ) is map and self.variable(kind) in (list, set, dict):
-                for part, item in zip(parts, self.unpacked(self.kept(source), len(parts)), strict=True):
+            ) is map and self.look_up_name(kind) in (list, set, dict):
+                for part, item in zip(parts, self.unpack(self.evaluate_for_storing(source), len(parts)), strict=True):
                     self.assign(part, item, 1)
                 return
         pairs = [(target, source)]
         if isinstance(target, ast.Tuple) and isinstance(source, ast.Tuple) and len(target.elts) == len(source.elts):
             starred = any(isinstance(n, ast.Starred) for n in source.elts)
             pairs = pairs if starred else list(zip(target.elts, source.elts, strict=True))
-        for one, value, fresh in [(one, self.kept(part), self._fresh(part)) for one, part in pairs]:
+        for one, value, fresh in [
+            (one, self.evaluate_for_storing(part), self._fresh_depth(part)) for one, part in pairs
+        ]:
             self.assign(one, value, fresh)
 
     def assign(self, target: ast.expr, value: Value, fresh: int = 0) -> None:
@@ -284,17 +302,19 @@ class Statements(Expressions):
                 self.bind(name, value)
                 self.scope.owned[name] = fresh
             case ast.Tuple([first, ast.Starred(rest)]):
-                items = self.items(value, list)
+                items = self.iterate(value, list)
                 self.assign(first, self.item(items, t.ZERO))
                 self.assign(rest, self.sliced(items, t.ONE, None), 1)
             case ast.Tuple(parts) | ast.List(parts):
                 star = next((i for i, part in enumerate(parts) if isinstance(part, ast.Starred)), None)
-                for part, item in zip(parts, self.unpacked(value, len(parts), star), strict=True):
+                for part, item in zip(parts, self.unpack(value, len(parts), star), strict=True):
                     self.assign(part.value if isinstance(part, ast.Starred) else part, item)
-            case ast.Subscript(owner, index) if not scopes.assigned([owner, index]):
-                self._change(owner, self.with_item(self.value(owner), self.value(index), value), fresh)
+            case ast.Subscript(owner, index) if not scopes.assigned_names([owner, index]):
+                self._store_mutation(owner, self.with_item(self.evaluate(owner), self.evaluate(index), value), fresh)
             case _:
-                raise Outside(f"`{ast.unparse(target)}` is assigned", "assign to names, or to items of lists and dicts")
+                raise Unsupported(
+                    f"`{ast.unparse(target)}` is assigned", "assign to names, or to items of lists and dicts"
+                )
 
     def bind(self, name: str, value: Value) -> None:
         """Give a variable a value. Iterators that may still read its old value can no longer be used."""
@@ -303,35 +323,40 @@ class Statements(Expressions):
                 iterator.spent = True
         self.scope.variables[name] = value
 
-    def _change(self, target: ast.expr, value: Value, fresh: int | None) -> None:
+    def _store_mutation(self, target: ast.expr, value: Value, fresh: int | None) -> None:
         """Replace the mutated collection `target` by `value`; `fresh` levels of the inserted data are new."""
         require_eager(value)
-        name, depth = scopes.root_of(target)
+        name, depth = scopes.subscript_root(target)
         if name is None or self.scope.owned.get(name, 0) <= depth or name in self.scope.captured:
-            raise Outside(
+            raise Unsupported(
                 f"`{ast.unparse(target)}` is changed in place, and another name may refer to it",
                 "change a copy that this function makes, such as list(V) or [list(row) for row in M], by one name",
             )
         if fresh is not None:
             self.scope.owned[name] = min(self.scope.owned[name], depth + 1 + fresh)
         while isinstance(target, ast.Subscript):
-            value, target = self.with_item(self.value(target.value), self.value(target.slice), value), target.value
+            value, target = (
+                self.with_item(self.evaluate(target.value), self.evaluate(target.slice), value),
+                target.value,
+            )
         self.bind(name, value)
 
 
-def only_if(test: Term, exits: list[Exit]) -> list[Exit]:
+def guard_exits(test: Term, exits: list[Exit]) -> list[Exit]:
     """Add the test to the condition of each exit."""
     return [one._replace(test=t.and_(test, one.test)) for one in exits]
 
 
-def _is_standard(function: FunctionType) -> bool:
+def _is_stdlib(function: FunctionType) -> bool:
     return str(function.__globals__.get("__name__")).partition(".")[0] in sys.stdlib_module_names
 
 
-def _parameters(node: Definition, defaults: dict[str, Value], args: list[Value], keywords: Any) -> dict[str, Value]:
+def _bind_parameters(
+    node: Definition, defaults: dict[str, Value], args: list[Value], keywords: Any
+) -> dict[str, Value]:
     a = node.args
-    if a.kwarg or any(isinstance(arg, Spread) for arg in args):
-        raise Outside("a function gets an unknown number of arguments", "name each argument")
+    if a.kwarg or any(isinstance(arg, StarArgument) for arg in args):
+        raise Unsupported("a function gets an unknown number of arguments", "name each argument")
     kinds = (
         (a.posonlyargs, Parameter.POSITIONAL_ONLY), (a.args, Parameter.POSITIONAL_OR_KEYWORD),
         ([a.vararg] if a.vararg else [], Parameter.VAR_POSITIONAL), (a.kwonlyargs, Parameter.KEYWORD_ONLY),
@@ -340,6 +365,6 @@ def _parameters(node: Definition, defaults: dict[str, Value], args: list[Value],
     try:
         bound = Signature(wanted).bind(*args, **keywords)
     except TypeError as error:
-        raise Outside(f"the call does not fit the function ({error})", "correct the call") from None
+        raise Unsupported(f"the call does not fit the function ({error})", "correct the call") from None
     bound.apply_defaults()
-    return {name: v.pair(*x) if type(x) is tuple else x for name, x in bound.arguments.items()}
+    return {name: v.tuple_of(*x) if type(x) is tuple else x for name, x in bound.arguments.items()}

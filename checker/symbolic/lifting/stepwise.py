@@ -20,25 +20,35 @@ from precede.models import Model
 from . import scopes, shapes, variables
 from . import terms as t
 from . import values as v
-from .algorithm import CONTROL, FIXED, ME, NUMBER, SENDER, STATE, located
-from .loop_forms import body_with_test, normalised
-from .loop_results import LOCAL, MARK, ResultLists
-from .loops import changed_by, changed_in_place
-from .paths import Path, every_path
-from .protocol import FROM, SIGNAL, TURN, Handler, MethodRun, Move, Protocol, moves_of, widen
-from .queues import Choices
-from .solver import valid
-from .statements import GOES_ON, Flow
-from .turn import ONE_ENTRY, Turn
-from .values import Branch, Many, Outside, Value
-from .variables import Place, parts, recast, symbols_in, with_parts
+from .algorithm import CONTROL, ME, NUMBER, PROCESS_CONSTANTS, SENDER, STATE, locate_errors
+from .loop_forms import body_with_test, normalise_loops
+from .loop_results import RESULT_PREFIX, VARIABLE_PREFIX, ResultLists
+from .loops import modified_names, mutated_names
+from .paths import PathInterpreter, explore_paths
+from .protocol import (
+    FROM,
+    ITERATION,
+    SIGNAL,
+    Handler,
+    MethodInterpreter,
+    Move,
+    SymbolicProtocol,
+    execute_method,
+    widen_shapes,
+)
+from .queues import HeadChoices
+from .solver import is_valid
+from .statements import FALLS_THROUGH, Flow
+from .turn import ONE_ENTRY_ADVICE, Iteration
+from .values import Branch, SymCollection, Unsupported, Value
+from .variables import PartPath, recast, split_parts, symbols_in, with_parts
 
 Loop = ast.While | ast.For
-BEFORE = "before"
-OUTER = {x: t.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
+PRE_STATE = "before"
+OUTER_VARIABLES = {x: t.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
 """The names by which an iteration refers to the variables of the call in which its loop runs."""
-STAY = "the other entries that the inner loop will handle stay as they are"
-IN_STATE = "let the loop use only what the method stores in the state afterwards"
+OTHER_ENTRIES_STAY = "the other entries that the inner loop will handle stay as they are"
+STATE_ADVICE = "let the loop use only what the method stores in the state afterwards"
 MAX_WIDENINGS = 8
 
 
@@ -46,281 +56,315 @@ class _Widened(Exception):
     """An iteration gives a variable a wider shape than was assumed, so the loop must be translated again."""
 
 
-class Call(Path):
+class MethodPath(PathInterpreter):
     """Executes one path through a method. The callback `at_loop` runs instead of its loop."""
 
-    at_loop: Callable[[Call, Loop], None]
+    at_loop: Callable[[MethodPath, Loop], None]
     moves: list[Move]
-    first: dict[Place, Value]
+    initial_parts: dict[PartPath, Value]
     """The parts of variables that the loop may change, with their values before the first iteration."""
-    loop_place: tuple[str, int] | None = None
-    queue: Place | None = None
+    loop_location: tuple[str, int] | None = None
+    queue: PartPath | None = None
     """For a `for` loop, the variable that holds the entries which are still to come."""
 
     def forks_here(self) -> bool:
         """Return whether an `if` forks here, as each one before the loop does."""
-        return self.is_certain and not self.loop_place
+        return self.is_certain and not self.loop_location
 
-    def block(self, statements: Sequence[ast.stmt]) -> Flow:
+    def execute_block(self, statements: Sequence[ast.stmt]) -> Flow:
         """Normalise the loops among the statements, and execute them in sequence."""
-        return super().block(normalised(statements, self.scope))
+        return super().execute_block(normalise_loops(statements, self.scope))
 
-    def statement(self, node: ast.stmt) -> Flow:
+    def execute(self, node: ast.stmt) -> Flow:
         """Execute one statement."""
         if not isinstance(node, Loop) or node.orelse or not self.forks_here():
-            return super().statement(node)
+            return super().execute(node)
         if isinstance(node, ast.For):
-            stops = any(isinstance(n, ast.Break) for n in scopes.own_nodes(node.body))
-            items = self.value(node.iter) if stops and isinstance(node.iter, ast.Name | ast.Attribute) else None
-            self.queue = next((at for at, part in self.carried(node).items() if part is items), None)
+            stops = any(isinstance(n, ast.Break) for n in scopes.walk_scope(node.body))
+            items = self.evaluate(node.iter) if stops and isinstance(node.iter, ast.Name | ast.Attribute) else None
+            self.queue = next((at for at, part in self.loop_carried(node).items() if part is items), None)
             if self.queue is None or not v.is_a(items, tuple) or not v.is_ordered(items):
-                return super().statement(node)
-        self.loop_place, self.first = self.place, self.carried(node)
+                return super().execute(node)
+        self.loop_location, self.initial_parts = self.location, self.loop_carried(node)
         self.at_loop(self, node)
-        return GOES_ON
+        return FALLS_THROUGH
 
 
-class Stepwise(MethodRun):
+class StepwiseInterpreter(MethodInterpreter):
     """The interpreter with which `translate_protocol` makes each loop iteration a step."""
 
-    def call_class(self, handler: Handler) -> type[Call]:
+    def path_class(self, handler: Handler) -> type[MethodPath]:
         """Return the interpreter class for one path through the handler's method."""
-        return Call
+        return MethodPath
 
-    def handlers(self, model: Model, handler: Handler, found: Protocol) -> list[tuple[Handler, MethodRun]]:
+    def handlers(
+        self, model: Model, handler: Handler, protocol: SymbolicProtocol
+    ) -> list[tuple[Handler, MethodInterpreter]]:
         """Compute the handler's moves, and create a handler for each loop in its method. Raises Unsupported."""
 
-        def call(decisions: list[bool], at_loop: Callable[[Call, Loop], None] | None = None) -> Call:
-            run = self.call_class(handler)(self.load, handler.place, decisions)
+        def call(decisions: list[bool], at_loop: Callable[[MethodPath, Loop], None] | None = None) -> MethodPath:
+            run = self.path_class(handler)(self.load, handler.location, decisions)
             run.at_loop, run.choices = (at_loop, run.choices) if at_loop else (lambda *_: None, self.choices)
-            run.moves = list(moves_of(run, model, handler, found, BEFORE if at_loop else STATE))
+            run.moves = list(execute_method(run, model, handler, protocol, PRE_STATE if at_loop else STATE))
             return run
 
         if handler.name == "start":
-            return super().handlers(model, handler, found)
-        found.state = variables.keyed_by_messages(found.state)
-        paths, handlers = list(every_path(call)), self.split(handler, found)
-        shape = found.state
-        widen(found, [move for path in paths for move in path.moves])
+            return super().handlers(model, handler, protocol)
+        protocol.state = variables.key_by_messages(protocol.state)
+        paths, handlers = list(explore_paths(call)), self.split(handler, protocol)
+        shape = protocol.state
+        widen_shapes(protocol, [move for path in paths for move in path.moves])
         for path in paths:
-            if path.loop_place and shape == found.state:
-                with located(path.loop_place):
-                    cut = _Cut(found, self.load, path.loop_place)
-                    handlers.append(cut.lifted(partial(call, path.decisions)))
-                    cut.need_no_repeats(path, path.first)
-                    if shape == found.state:
-                        cut.need_storable_start(path)
+            if path.loop_location and shape == protocol.state:
+                with locate_errors(path.loop_location):
+                    translator = _LoopTranslator(protocol, self.load, path.loop_location)
+                    handlers.append(translator.translate(partial(call, path.decisions)))
+                    translator.require_no_duplicates(path, path.initial_parts)
+                    if shape == protocol.state:
+                        translator.need_storable_start(path)
             self.obligations += path.obligations
-            then = handlers[-1][0] if path.loop_place else None
-            handler.moves += [replace(move, guard=t.and_(path.guard, move.guard), then=then) for move in path.moves]
+            then = handlers[-1][0] if path.loop_location else None
+            handler.moves += [
+                replace(move, guard=t.and_(path.guard, move.guard), next_loop=then) for move in path.moves
+            ]
         return handlers
 
 
-class _Cut:
+class _LoopTranslator:
     """Translates the loop on one path. The method runs once to find the homes, and again for the iterations."""
 
-    def __init__(self, found: Protocol, load: str, place: tuple[str, int]) -> None:
-        self.found, self.handler, self.run = found, Handler(TURN, None, place), MethodRun(load, place)
-        self.run.choices, self.state = Choices([ME]), shapes.generic(found.state, STATE)
-        self.probes: dict[Place, Value] = {}
+    def __init__(self, protocol: SymbolicProtocol, load: str, location: tuple[str, int]) -> None:
+        self.protocol, self.handler, self.interpreter = (
+            protocol,
+            Handler(ITERATION, None, location),
+            MethodInterpreter(load, location),
+        )
+        self.interpreter.choices, self.state = HeadChoices([ME]), shapes.arbitrary_value(protocol.state, STATE)
+        self.probes: dict[PartPath, Value] = {}
         """An arbitrary value for each part that may have a home, to trace where the method stores it."""
-        self.shapes: dict[Place, shapes.Shape] = {}
+        self.shapes: dict[PartPath, shapes.Shape] = {}
         """The shapes of the probes. They are widened until they cover the result of every iteration."""
         self.results = ResultLists()
-        self.lists: dict[Place, Many] = {}
+        self.lists: dict[PartPath, SymCollection] = {}
         """Arbitrary earlier contents for each part that collects results."""
-        self.homes: dict[Place, Place] = {}
-        self.constants: dict[Place, Value] = {}
-        self.turns: list[Turn] = []
+        self.homes: dict[PartPath, PartPath] = {}
+        self.constants: dict[PartPath, Value] = {}
+        self.iterations: list[Iteration] = []
         self.fills_set = False
         """Whether an iteration adds to a set that was assumed to be always empty."""
 
-    def lifted(self, call: Callable[[Callable[[Call, Loop], None]], Call]) -> tuple[Handler, MethodRun]:
+    def translate(
+        self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]
+    ) -> tuple[Handler, MethodInterpreter]:
         """Return a handler whose moves are the iterations, and the interpreter that has their obligations."""
-        self.fields = dict(parts(self.state))
+        self.fields = dict(split_parts(self.state))
         for _ in range(MAX_WIDENINGS):
             with suppress(_Widened):
                 return self._translate(call)
-        raise Outside("a value grows deeper in each turn of the loop", shapes.STORABLE)
+        raise Unsupported("a value grows deeper in each turn of the loop", shapes.STORABLE_ADVICE)
 
-    def _translate(self, call: Callable[[Callable[[Call, Loop], None]], Call]) -> tuple[Handler, MethodRun]:
-        self.homes, self.run.choices = {}, Choices([ME])
-        self._find_homes(_only_move(call(self._probe)).state)
-        shape = self.found.state
+    def _translate(
+        self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]
+    ) -> tuple[Handler, MethodInterpreter]:
+        self.homes, self.interpreter.choices = {}, HeadChoices([ME])
+        self._find_homes(_only_move(call(self._insert_probes)).state)
+        shape = self.protocol.state
         try:
-            widen(self.found, [result := _only_move(last := call(self._take_turns))])
-        except Outside:  # what looks like a list of results may be a queue of the state that was always empty so far
+            widen_shapes(self.protocol, [result := _only_move(last := call(self._execute_iterations))])
+        except (
+            Unsupported
+        ):  # what looks like a list of results may be a queue of the state that was always empty so far
             self.lists = {at: replace(one, branches=()) for at, one in self.lists.items()}
-            with suppress(Outside):
-                widen(self.found, call(self._take_turns).moves)
-            if shape == self.found.state:
+            with suppress(Unsupported):
+                widen_shapes(self.protocol, call(self._execute_iterations).moves)
+            if shape == self.protocol.state:
                 raise
-        if shape != self.found.state:
-            return self.handler, self.run  # the caller starts again with the wider shape
+        if shape != self.protocol.state:
+            return self.handler, self.interpreter  # the caller starts again with the wider shape
         if self.fills_set:
-            raise Outside("the loop fills a set that is not in the state", IN_STATE)
-        if any(s.name.startswith(MARK) for s in symbols_in(result.state)):
-            raise Outside("the state after the loop depends on its list of results", "change the state in the loop")
-        for formula, text, place in last.obligations:
-            if any(s.name.startswith((LOCAL, MARK)) for s in formula.symbols):
-                raise Outside(f"the code after a loop relies on this: {text}", "move it into the loop").at(place)
+            raise Unsupported("the loop fills a set that is not in the state", STATE_ADVICE)
+        if any(s.name.startswith(RESULT_PREFIX) for s in symbols_in(result.state)):
+            raise Unsupported("the state after the loop depends on its list of results", "change the state in the loop")
+        for formula, text, location in last.obligations:
+            if any(s.name.startswith((VARIABLE_PREFIX, RESULT_PREFIX)) for s in formula.symbols):
+                raise Unsupported(f"the code after a loop relies on this: {text}", "move it into the loop").at(location)
         packets, delivered = (
-            self.results.by_iteration(one, len(self.turns)) for one in (result.packets, result.delivered)
+            self.results.by_iteration(one, len(self.iterations)) for one in (result.packets, result.delivered)
         )
-        self.handler.moves = list(map(self._move, self.turns, packets, delivered))
-        for choice in self.run.choices.made.values() if self.run.choices else ():
-            if _closed(choice.formula) is not choice.formula:
-                raise Outside("the loop reads a value that is not in the state", IN_STATE)
-        return self.handler, self.run
+        self.handler.moves = list(map(self._build_move, self.iterations, packets, delivered))
+        for choice in self.interpreter.choices.made.values() if self.interpreter.choices else ():
+            if _abstract_outer_values(choice.formula) is not choice.formula:
+                raise Unsupported("the loop reads a value that is not in the state", STATE_ADVICE)
+        return self.handler, self.interpreter
 
-    def need_no_repeats(self, run: Path, values: dict[Place, Value]) -> None:
+    def require_no_duplicates(self, run: PathInterpreter, values: dict[PartPath, Value]) -> None:
         """Require that a list whose home is a set has no duplicates; otherwise the state would not determine it."""
         for at, home in self.homes.items():
             if v.is_a(self.fields[home], *v.SETS) and v.is_a(values[at], list, tuple):
                 bag = replace(values[at], kind=tuple, ascending=True)
-                list(shapes.cells(shapes.shape_of(bag), bag, LOCAL, run.need))
+                list(shapes.to_cells(shapes.infer_shape(bag), bag, VARIABLE_PREFIX, run.require))
 
-    def need_storable_start(self, call: Call) -> None:
+    def need_storable_start(self, call: MethodPath) -> None:
         """Require that the variables enter the loop with values that the state can hold.
 
         Only for such values is the code after the loop known to store them unchanged: it may drop repeated entries.
         """
         stored, entering = list[tuple[t.Term, str]](), list[tuple[t.Term, str]]()
-        list(shapes.cells(self.found.state, _only_move(call).state, STATE, lambda *need: stored.append(need)))
-        list(shapes.cells(self.found.state, self._state_with(call, call.first), STATE, lambda *x: entering.append(x)))
+        list(shapes.to_cells(self.protocol.state, _only_move(call).state, STATE, lambda *need: stored.append(need)))
+        list(
+            shapes.to_cells(
+                self.protocol.state, self._state_with(call, call.initial_parts), STATE, lambda *x: entering.append(x)
+            )
+        )
         for condition, text in entering:
             if (condition, text) not in stored:
-                call.need(condition, text)
+                call.require(condition, text)
 
-    def _state_with(self, run: Path, values: dict[Place, Value]) -> Value:
+    def _state_with(self, run: PathInterpreter, values: dict[PartPath, Value]) -> Value:
         """Return the state in which each home has the value of its variable."""
         new = {}
         for at, home in self.homes.items():
             value, field = values[at], self.fields[home]
-            new[home] = recast(run.items(value) if v.is_a(value, *v.SETS) and field.kind is tuple else value, field)
+            new[home] = recast(run.iterate(value) if v.is_a(value, *v.SETS) and field.kind is tuple else value, field)
         return with_parts(self.state, new)
 
-    def _probe(self, call: Call, node: Loop) -> None:
-        carried = call.first
+    def _insert_probes(self, call: MethodPath, node: Loop) -> None:
+        carried = call.initial_parts
         self.constants = {
-            at: x for name, value in call.scope.variables.items() for at, x in parts(value, (name,))
-            if at not in carried and x not in FIXED
+            at: x for name, value in call.scope.variables.items() for at, x in split_parts(value, (name,))
+            if at not in carried and x not in PROCESS_CONSTANTS
         }  # fmt: skip
         for at, part in carried.items():
-            is_stored = isinstance(part, Many) and (part.vector or any(map(_is_stored, part.branches)))
+            is_stored = isinstance(part, SymCollection) and (part.vector or any(map(_is_stored, part.branches)))
             if v.is_a(part, tuple, list) and not is_stored:
-                self.lists[at] = variables.unknown_items(part.kind, f"{MARK}{at}")
-            elif part not in FIXED:
-                with suppress(Outside):
-                    shape = self.shapes.setdefault(at, variables.shape_of(part))
-                    if symbols_in(probe := variables.arbitrary(part, f"{LOCAL}{at}", shape)):
+                self.lists[at] = variables.opaque_sequence(part.kind, f"{RESULT_PREFIX}{at}")
+            elif part not in PROCESS_CONSTANTS:
+                with suppress(Unsupported):
+                    shape = self.shapes.setdefault(at, variables.variable_shape(part))
+                    if symbols_in(probe := variables.arbitrary_like(part, f"{VARIABLE_PREFIX}{at}", shape)):
                         self.probes[at] = probe
-        call.put(self.probes)
+        call.set_parts(self.probes)
 
     def _find_homes(self, state: Value) -> None:
         constants, self.constants = self.constants, {}
-        for home, field in variables.parts_like(state, self.state, ()):
-            own = {s for s in symbols_in(field) if s.name.startswith(LOCAL)}
+        for home, field in variables.split_like(state, self.state, ()):
+            own = {s for s in symbols_in(field) if s.name.startswith(VARIABLE_PREFIX)}
             for at in (at for at, probe in self.probes.items() if own & symbols_in(probe)):
                 if at in self.homes or not _has_same_contents(field, self.probes[at]):
-                    raise Outside(f"{at[0]} is changed again after the loop", "store it as the loop leaves it")
+                    raise Unsupported(f"{at[0]} is changed again after the loop", "store it as the loop leaves it")
                 self.homes[at] = home
             self.constants |= {
                 at: self.fields[home] for at, x in constants.items() if x == field and symbols_in(field) and not own
             }
 
-    def _take_turns(self, call: Call, node: Loop) -> None:
-        scope, first = call.scope, call.first
+    def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
+        scope, first = call.scope, call.initial_parts
         before, owned = dict(scope.variables), dict(scope.owned)
-        lasting = {str(at[0]) for at in (*self.homes, *self.lists)}
+        persistent = {str(at[0]) for at in (*self.homes, *self.lists)}
         numbers = {at: x for at, x in first.items() if at in self.probes and isinstance(x, t.Term) and len(at) == 1}
-        tested = scopes.mentioned(node.test) if isinstance(node, ast.While) else ()
-        flags = {at: x for at, x in numbers.items() if x in (t.TRUE, t.FALSE) and at[0] in set(tested) - lasting}
-        kept = {*lasting, *(str(at[0]) for at, x in first.items() if at in numbers or _is_empty_set(x))}
-        gone = [name for name in changed_by(node) if name not in kept]
+        tested = scopes.mentioned_names(node.test) if isinstance(node, ast.While) else ()
+        flags = {at: x for at, x in numbers.items() if x in (t.TRUE, t.FALSE) and at[0] in set(tested) - persistent}
+        kept = {*persistent, *(str(at[0]) for at, x in first.items() if at in numbers or _is_empty_set(x))}
+        gone = [name for name in modified_names(node) if name not in kept]
         for iterator in call.iterators:
             iterator.spent = True  # each iteration would read it from its beginning
-        unknown: dict[Place, Value] = {(n,): Outside(f"{n} is carried from turn to turn", IN_STATE) for n in gone}
+        unknown: dict[PartPath, Value] = {
+            (n,): Unsupported(f"{n} is carried from turn to turn", STATE_ADVICE) for n in gone
+        }
         start = {at: recast(self.fields[home], first[at]) for at, home in self.homes.items()}
         any_values = {at: t.fresh(x.sort) if isinstance(x, t.Term) else x for at, x in self.probes.items()}
         start = any_values | start | self.lists | flags
 
-        def take(decisions: list[bool]) -> Turn:
+        def take(decisions: list[bool]) -> Iteration:
             scope.variables, scope.owned = dict(before), dict(owned)
-            call.put(self.constants | start | unknown)
-            turn = Turn(call, body_with_test(node) if isinstance(node, ast.While) else node.body, lasting, decisions)
-            turn.choices = self.run.choices
+            call.set_parts(self.constants | start | unknown)
+            iteration = Iteration(
+                call, body_with_test(node) if isinstance(node, ast.While) else node.body, persistent, decisions
+            )
+            iteration.choices = self.interpreter.choices
             queue = start[call.queue] if isinstance(node, ast.For) and call.queue else None
-            if queue is None or turn.fork(v.truth(queue)):
+            if queue is None or iteration.fork(v.to_bool(queue)):
                 if isinstance(node, ast.For):
-                    turn.assign(node.target, MethodRun.head(turn, queue))
-                turn.run()
+                    iteration.assign(node.target, MethodInterpreter.head(iteration, queue))
+                iteration.run()
             for name in (name for name in before if name in kept):
-                turn.results |= variables.parts_like(turn.variable(name), before[name], (name,))
-                depth = min(owned.get(name, 0), scopes.mutable_depth(turn.variable(name)))
-                if name in changed_in_place(node) and scope.owned.get(name, 0) < depth:
-                    raise Outside(f"{name} is changed in place, and another name may refer to it", "change a copy")
-            for at, value in turn.results.items():
+                iteration.results |= variables.split_like(iteration.look_up_name(name), before[name], (name,))
+                depth = min(owned.get(name, 0), scopes.mutable_depth(iteration.look_up_name(name)))
+                if name in mutated_names(node) and scope.owned.get(name, 0) < depth:
+                    raise Unsupported(f"{name} is changed in place, and another name may refer to it", "change a copy")
+            for at, value in iteration.results.items():
                 if at in self.probes and not variables.has_type_of(value, start[at]):
-                    raise Outside(f"the loop changes the type or the order of {at[0]}", "keep it as it is at first")
-            if turn.goes_on and isinstance(node, ast.While):
-                if not turn.fork(t.and_(*(t.eq(turn.results[at], x) for at, x in flags.items()))):
-                    turn.need(t.not_(turn.test(node.test)), "the loop ends when its flag has changed")
-                    turn.goes_on = False
-            elif turn.goes_on and not _has_same_contents(turn.results[call.queue], turn.sliced(queue, t.ONE, None)):
-                raise Outside("the result depends on where the loop stops", "remove the head of the queue in each turn")
-            return turn
+                    raise Unsupported(f"the loop changes the type or the order of {at[0]}", "keep it as it is at first")
+            if iteration.continues and isinstance(node, ast.While):
+                if not iteration.fork(t.and_(*(t.eq(iteration.results[at], x) for at, x in flags.items()))):
+                    iteration.require(
+                        t.not_(iteration.evaluate_test(node.test)), "the loop ends when its flag has changed"
+                    )
+                    iteration.continues = False
+            elif iteration.continues and not _has_same_contents(
+                iteration.results[call.queue], iteration.sliced(queue, t.ONE, None)
+            ):
+                raise Unsupported(
+                    "the result depends on where the loop stops", "remove the head of the queue in each turn"
+                )
+            return iteration
 
-        self.turns = list(every_path(take))
+        self.iterations = list(explore_paths(take))
         self._widen_probes()
-        scope.variables, scope.owned = before, {n: min(depth, 1) * (n in lasting) for n, depth in owned.items()}
-        call.put(self.probes | self._results(first) | unknown)
+        scope.variables, scope.owned = before, {n: min(depth, 1) * (n in persistent) for n, depth in owned.items()}
+        call.set_parts(self.probes | self._abstract_results(first) | unknown)
 
     def _widen_probes(self) -> None:
         """Raise _Widened unless the code in and after the loop was executed for all values that an iteration leaves."""
         before = dict(self.shapes)
-        for turn, (at, probe) in product(self.turns, self.probes.items()):
-            if at in turn.results:
-                self.shapes[at] = shapes.join(self.shapes[at], variables.shape_of(recast(turn.results[at], probe)))
+        for iteration, (at, probe) in product(self.iterations, self.probes.items()):
+            if at in iteration.results:
+                self.shapes[at] = shapes.join(
+                    self.shapes[at], variables.variable_shape(recast(iteration.results[at], probe))
+                )
         if self.shapes != before:
             raise _Widened
 
-    def _results(self, first: dict[Place, Value]) -> dict[Place, Value]:
+    def _abstract_results(self, first: dict[PartPath, Value]) -> dict[PartPath, Value]:
         """Return the result lists after each path of the body has run twice, so that any reordering shows."""
-        found: dict[Place, Value] = {}
+        found: dict[PartPath, Value] = {}
         for at, start in self.lists.items():
-            added = [variables.appended(start, turn.results[at]) for turn in self.turns]
+            added = [variables.appended_items(start, iteration.results[at]) for iteration in self.iterations]
             more = [self.results.abstract(b, i) for i, some in enumerate(added * 2) for b in some]
-            found[at] = Many(start.kind, (*v.branches(first[at]), *more), ordered=True) if more else first[at]
-        for turn, (at, part) in product(self.turns, first.items()):
-            value: Value = turn.results.get(at, part)
+            found[at] = SymCollection(start.kind, (*v.branches(first[at]), *more), ordered=True) if more else first[at]
+        for iteration, (at, part) in product(self.iterations, first.items()):
+            value: Value = iteration.results.get(at, part)
             if at not in self.lists and at not in self.probes and value != part:
                 if not (_is_empty_set(part) and v.is_a(value, part.kind)):
-                    raise Outside(f"the loop changes the type of {at[0]}", "keep it as it is at first")
+                    raise Unsupported(f"the loop changes the type of {at[0]}", "keep it as it is at first")
                 if any(v.branches(value)):
                     found[at], self.fills_set = value, True
         return found
 
-    def _move(self, turn: Turn, packets: Many, delivered: Many) -> Move:
-        move = Move((), turn.guard, self._state_with(turn, turn.results), packets, delivered)
-        widen(self.found, [move])
-        self.need_no_repeats(turn, turn.results)
-        if turn.offered:
-            self._keep_on_offer(turn, turn.offered, move.state)
-        whole = v.mapped(v.pair(move.guard, move.state, packets, delivered), _closed)
-        self.run.obligations += [one._replace(formula=_closed(one.formula)) for one in turn.obligations]
-        heads = [x for choice in turn.choices.made.values() for x in choice.names] if turn.choices else []
-        bound = tuple(x for x in variables.free_in(whole) if x is not ME and x not in heads)
-        return replace(Move(bound, *whole.items), then=self.handler if turn.goes_on else None)
+    def _build_move(self, iteration: Iteration, packets: SymCollection, delivered: SymCollection) -> Move:
+        move = Move((), iteration.guard, self._state_with(iteration, iteration.results), packets, delivered)
+        widen_shapes(self.protocol, [move])
+        self.require_no_duplicates(iteration, iteration.results)
+        if iteration.offered:
+            self._require_others_stay(iteration, iteration.offered, move.state)
+        whole = v.map_terms(v.tuple_of(move.guard, move.state, packets, delivered), _abstract_outer_values)
+        self.interpreter.obligations += [
+            one._replace(formula=_abstract_outer_values(one.formula)) for one in iteration.obligations
+        ]
+        heads = [x for choice in iteration.choices.made.values() for x in choice.names] if iteration.choices else []
+        bound = tuple(x for x in variables.free_variables(whole) if x is not ME and x not in heads)
+        return replace(Move(bound, *whole.items), next_loop=self.handler if iteration.continues else None)
 
-    def _keep_on_offer(self, turn: Turn, offered: Branch, state: Value) -> None:
-        if set(variables.free_in(Many(object, (offered,)))) - {ME, *OUTER}:
-            raise Outside("the entries of an inner loop depend on more than the state", ONE_ENTRY)
-        after = {cell.symbol: cell.value for cell in shapes.cells(self.found.state, state, STATE, turn.need)}
-        other, later = offered.opened(), partial(t.expand, definitions=after)
-        stays = t.and_(later(other.test), v.equal(other.item, v.mapped(other.item, later)))
-        with turn.assuming(t.and_(other.test, t.not_(t.same(other.bound, offered.bound)))):
-            turn.need(stays, STAY)
+    def _require_others_stay(self, iteration: Iteration, offered: Branch, state: Value) -> None:
+        if set(variables.free_variables(SymCollection(object, (offered,)))) - {ME, *OUTER_VARIABLES}:
+            raise Unsupported("the entries of an inner loop depend on more than the state", ONE_ENTRY_ADVICE)
+        after = {
+            cell.symbol: cell.value for cell in shapes.to_cells(self.protocol.state, state, STATE, iteration.require)
+        }
+        other, later = offered.freshen(), partial(t.expand, definitions=after)
+        stays = t.and_(later(other.test), v.equal(other.item, v.map_terms(other.item, later)))
+        with iteration.assuming(t.and_(other.test, t.not_(t.all_equal(other.bound, offered.bound)))):
+            iteration.require(stays, OTHER_ENTRIES_STAY)
 
 
 def _is_empty_set(value: Value) -> bool:
@@ -328,31 +372,37 @@ def _is_empty_set(value: Value) -> bool:
 
 
 def _is_stored(branch: Branch) -> bool:
-    return bool(branch.bound) and any(symbol.name.startswith(BEFORE) for symbol in branch.test.symbols)
+    return bool(branch.bound) and any(symbol.name.startswith(PRE_STATE) for symbol in branch.test.symbols)
 
 
-def _only_move(call: Call) -> Move:
-    if not call.loop_place or [(move.bound, move.guard) for move in call.moves] != [((), t.TRUE)]:
-        raise Outside("the method does not always give one Step after its loop", "return one Step there")
+def _only_move(call: MethodPath) -> Move:
+    if not call.loop_location or [(move.bound, move.guard) for move in call.moves] != [((), t.TRUE)]:
+        raise Unsupported("the method does not always give one Step after its loop", "return one Step there")
     return call.moves[0]
 
 
 def _has_same_contents(field: Value, value: Value) -> bool:
-    if isinstance(field, Many) and isinstance(value, Many) and len(field.branches) != len(value.branches):
+    if (
+        isinstance(field, SymCollection)
+        and isinstance(value, SymCollection)
+        and len(field.branches) != len(value.branches)
+    ):
         return False
-    both, shape = (field, recast(value, field)), shapes.shape_of(field)
-    if shapes.shape_of(both[1]) != shape:
+    both, shape = (field, recast(value, field)), shapes.infer_shape(field)
+    if shapes.infer_shape(both[1]) != shape:
         return False
-    first, second = (shapes.cells(shape, one, LOCAL, lambda *_: None) for one in both)
-    return all(valid(t.implies(a.present, t.eq(a.value, b.value))) for a, b in zip(first, second, strict=True))
+    first, second = (shapes.to_cells(shape, one, VARIABLE_PREFIX, lambda *_: None) for one in both)
+    return all(is_valid(t.implies(a.present, t.eq(a.value, b.value))) for a, b in zip(first, second, strict=True))
 
 
-def _closed(term: t.Term) -> t.Term:
+def _abstract_outer_values(term: t.Term) -> t.Term:
     """Replace the scalars from outside the state by variables. Raises Unsupported for other outside values."""
-    foreign = [s for s in term.symbols if s.name.startswith((BEFORE, LOCAL, MARK, CONTROL, SIGNAL))]
-    if any(s.name.startswith(MARK) for s in foreign):
-        raise Outside("the loop reads the list in which it collects results", "only append to it")
+    foreign = [
+        s for s in term.symbols if s.name.startswith((PRE_STATE, VARIABLE_PREFIX, RESULT_PREFIX, CONTROL, SIGNAL))
+    ]
+    if any(s.name.startswith(RESULT_PREFIX) for s in foreign):
+        raise Unsupported("the loop reads the list in which it collects results", "only append to it")
     if any(s.takes for s in foreign):
-        raise Outside("the loop reads a vector or a set that is not in the state", IN_STATE)
+        raise Unsupported("the loop reads a vector or a set that is not in the state", STATE_ADVICE)
     term = t.expand(term, {s: t.variable(f"outer {s.name}", s.sort) for s in foreign})
-    return t.substitute(term, OUTER)
+    return t.substitute(term, OUTER_VARIABLES)

@@ -37,7 +37,7 @@ class Symbol(NamedTuple):
     def __call__(self, *args: Term) -> Term:
         """Apply the function to these arguments."""
         assert tuple(a.sort for a in args) == self.takes, self
-        return _term("apply", self.sort, args, self)
+        return _intern("apply", self.sort, args, self)
 
     @property
     def axes(self) -> tuple[Term, ...]:
@@ -63,7 +63,7 @@ _terms: WeakValueDictionary[Any, Term] = WeakValueDictionary()
 _serial = count()
 
 
-def _term(op: str, sort: str, args: tuple[Term, ...] = (), data: Any = None) -> Term:
+def _intern(op: str, sort: str, args: tuple[Term, ...] = (), data: Any = None) -> Term:
     key = op, sort, args, data
     found = _terms.get(key)
     if found is None:
@@ -73,12 +73,12 @@ def _term(op: str, sort: str, args: tuple[Term, ...] = (), data: Any = None) -> 
 
 def constant(value: int) -> Term:
     """Return a Boolean or an integer constant."""
-    return _term("const", BOOL if isinstance(value, bool) else INT, (), value)
+    return _intern("const", BOOL if isinstance(value, bool) else INT, (), value)
 
 
 def variable(name: str, sort: str) -> Term:
     """Return the variable of this name."""
-    return _term("var", sort, (), name)
+    return _intern("var", sort, (), name)
 
 
 def fresh(sort: str) -> Term:
@@ -89,36 +89,36 @@ def fresh(sort: str) -> Term:
 TRUE, FALSE, ZERO, ONE = constant(True), constant(False), constant(0), constant(1)
 RANK = Symbol("rank", (PROCESS,), INT)
 """The number of a process, from 1 to PROCESS_COUNT."""
-COUNT = Symbol("processes", (), INT)()
-FIRST = Symbol("process 1", (), PROCESS)()
-NUMBERED = Symbol("process numbered", (INT,), PROCESS)
+PROCESS_COUNT = Symbol("processes", (), INT)()
+FIRST_PROCESS = Symbol("process 1", (), PROCESS)()
+PROCESS_OF = Symbol("process numbered", (INT,), PROCESS)
 """The process with this number; an arbitrary process if the number is not from 1 to PROCESS_COUNT."""
 
 
-def split(term: Term) -> tuple[Term, int]:
+def split_offset(term: Term) -> tuple[Term, int]:
     """Split an integer term into a base term and a constant offset."""
     if term.op == "const":
         return ZERO, term.data
     return (term.args[0], term.args[1].data) if term.op == "+" and term.args[1].op == "const" else (term, 0)
 
 
-def shifted(term: Term, by: int) -> Term:
+def plus(term: Term, by: int) -> Term:
     """Return `term + by`."""
-    base, offset = split(term)
+    base, offset = split_offset(term)
     if base is ZERO:
         return constant(offset + by)
-    return _term("+", INT, (base, constant(offset + by))) if offset + by else base
+    return _intern("+", INT, (base, constant(offset + by))) if offset + by else base
 
 
 def as_process(term: Term) -> tuple[Term, int] | None:
     """Return (p, c) if the term is the number of process p plus the constant c, and else None."""
-    base, offset = split(term)
+    base, offset = split_offset(term)
     return (base.args[0], offset) if base.data == RANK else None
 
 
-def numbered(number: Term) -> Term:
+def process_of(number: Term) -> Term:
     """Return the process with this number."""
-    return number.args[0] if number.data == RANK else FIRST if number is ONE else NUMBERED(number)
+    return number.args[0] if number.data == RANK else FIRST_PROCESS if number is ONE else PROCESS_OF(number)
 
 
 def arithmetic(op: str, a: Term, b: Term) -> Term:
@@ -129,32 +129,32 @@ def arithmetic(op: str, a: Term, b: Term) -> Term:
             return constant(x // y if op == "div" else x % y)
         return constant({"+": x + y, "-": x - y, "*": x * y, "max": max(x, y), "min": min(x, y)}[op])
     if op in ("+", "-") and b.op == "const":
-        return shifted(a, b.data if op == "+" else -b.data)
+        return plus(a, b.data if op == "+" else -b.data)
     if op == "+" and a.op == "const":
-        return shifted(b, a.data)
-    return a if a is b and op in ("max", "min") else _term(op, INT, (a, b))
+        return plus(b, a.data)
+    return a if a is b and op in ("max", "min") else _intern(op, INT, (a, b))
 
 
 def not_(a: Term) -> Term:
     """Return the negation."""
-    return constant(not a.data) if a.op == "const" else a.args[0] if a.op == "not" else _term("not", BOOL, (a,))
+    return constant(not a.data) if a.op == "const" else a.args[0] if a.op == "not" else _intern("not", BOOL, (a,))
 
 
-def _junction(op: str, neutral: Term, terms: Iterable[Term]) -> Term:
+def _connective(op: str, neutral: Term, terms: Iterable[Term]) -> Term:
     parts = {p: None for t in terms for p in (t.args if t.op == op else (t,)) if p is not neutral}
     if any(p.op == "const" or (p.op == "not" and p.args[0] in parts) for p in parts):
         return not_(neutral)
-    return _term(op, BOOL, tuple(parts)) if len(parts) > 1 else next(iter(parts), neutral)
+    return _intern(op, BOOL, tuple(parts)) if len(parts) > 1 else next(iter(parts), neutral)
 
 
 def and_(*terms: Term) -> Term:
     """Return the conjunction."""
-    return _junction("and", TRUE, terms)
+    return _connective("and", TRUE, terms)
 
 
 def or_(*terms: Term) -> Term:
     """Return the disjunction."""
-    return _junction("or", FALSE, terms)
+    return _connective("or", FALSE, terms)
 
 
 def implies(a: Term, b: Term) -> Term:
@@ -173,26 +173,26 @@ def eq(a: Term, b: Term) -> Term:
     if a is b or a.op == b.op == "const":
         return constant(a is b)
     if a.sort == INT:
-        (x, i), (y, j) = split(a), split(b)
+        (x, i), (y, j) = split_offset(a), split_offset(b)
         if x is y:
             return constant(i == j)
         if i == j and x.data == y.data == RANK:
             return eq(x.args[0], y.args[0])
         for rank, other, number in ((x, y, j - i), (y, x, i - j)):
             if rank.data == RANK and other is ZERO and number == 1:
-                return eq(rank.args[0], FIRST)
-    return _term("=", BOOL, (a, b))
+                return eq(rank.args[0], FIRST_PROCESS)
+    return _intern("=", BOOL, (a, b))
 
 
-def same(a: Sequence[Term], b: Sequence[Term]) -> Term:
+def all_equal(a: Sequence[Term], b: Sequence[Term]) -> Term:
     """Return the formula "the two sequences of terms are equal, item by item"."""
     return and_(*(eq(x, y) for x, y in zip(a, b, strict=True)))
 
 
 def le(a: Term, b: Term) -> Term:
     """Return `a <= b`."""
-    (x, i), (y, j) = split(a), split(b)
-    return constant(i <= j) if x is y else _term("<=", BOOL, (a, b))
+    (x, i), (y, j) = split_offset(a), split_offset(b)
+    return constant(i <= j) if x is y else _intern("<=", BOOL, (a, b))
 
 
 def lt(a: Term, b: Term) -> Term:
@@ -212,28 +212,28 @@ def ite(test: Term, a: Term, b: Term) -> Term:
     if a.sort == BOOL and b.op == "const":
         return or_(not_(test), a) if b.data else and_(test, a)
     if (p := as_process(a)) and (q := as_process(b)) and p[1] == q[1]:
-        return shifted(RANK(ite(test, p[0], q[0])), p[1])
-    return _term("ite", a.sort, (test, a, b))
+        return plus(RANK(ite(test, p[0], q[0])), p[1])
+    return _intern("ite", a.sort, (test, a, b))
 
 
 def solve(unknowns: Sequence[Term], formula: Term) -> tuple[dict[Term, Term], Term]:
     """Solve the equations of a conjunction for the unknowns; return the solution and the substituted formula."""
     for part in conjuncts(formula):
         for left, right in (part.args, part.args[::-1]) if part.op == "=" else ():
-            unknown, offset = split(left)
+            unknown, offset = split_offset(left)
             if unknown in unknowns and unknown not in right.free:
-                value = shifted(right, -offset) if offset else right
+                value = plus(right, -offset) if offset else right
                 others, rest = solve(unknowns, substitute(formula, {unknown: value}))
                 return {**others, unknown: substitute(value, others)}, rest
     return {}, formula
 
 
-def binding(op: str, sort: str, bound: Sequence[Term], body: Term) -> Term:
+def make_binder(op: str, sort: str, bound: Sequence[Term], body: Term) -> Term:
     """Build a quantifier, a maximum, a sum or a group, without simplifying it."""
     outer = tuple(v for v in body.free if v not in bound)
     names = {v: variable(f"b{i}", v.sort) for i, v in enumerate((*outer, *bound))}
     inside = Binder(tuple(names[v] for v in outer), tuple(names[v] for v in bound), substitute(body, names))
-    return _term(op, sort, outer, inside)
+    return _intern(op, sort, outer, inside)
 
 
 def exists(bound: Sequence[Term], body: Term) -> Term:
@@ -245,7 +245,9 @@ def exists(bound: Sequence[Term], body: Term) -> Term:
     if body.op == "or":
         return or_(*(exists(bound, part) for part in body.args))
     inner = [part for part in conjuncts(body) if any(v in part.free for v in bound)]
-    return and_(*(part for part in conjuncts(body) if part not in inner), binding("exists", BOOL, bound, and_(*inner)))
+    return and_(
+        *(part for part in conjuncts(body) if part not in inner), make_binder("exists", BOOL, bound, and_(*inner))
+    )
 
 
 def forall(bound: Sequence[Term], body: Term) -> Term:
@@ -255,26 +257,26 @@ def forall(bound: Sequence[Term], body: Term) -> Term:
 
 def greatest(number: Term, body: Term) -> Term:
     """Return the greatest `number` that satisfies the body, or any integer if none does. Only finitely many may."""
-    return binding("greatest", INT, (number,), body)
+    return make_binder("greatest", INT, (number,), body)
 
 
-def total(bound: Sequence[Term], body: Term) -> Term:
+def sum_(bound: Sequence[Term], body: Term) -> Term:
     """Return the sum of the body over all values of the variables. Only finitely many summands may be nonzero."""
-    return binding("sum", INT, bound, body) if bound and body is not ZERO else body
+    return make_binder("sum", INT, bound, body) if bound and body is not ZERO else body
 
 
-def opened(term: Term) -> tuple[tuple[Term, ...], Term]:
+def open_binder(term: Term) -> tuple[tuple[Term, ...], Term]:
     """Return the bound variables and the body of a quantifier, with fresh names."""
     params, bound, body = term.data
     names = tuple(fresh(v.sort) for v in bound)
     return names, substitute(body, dict(zip((*params, *bound), (*term.args, *names), strict=True)))
 
 
-def contenders(term: Term) -> Iterator[tuple[tuple[Term, ...], Term, Term]]:
+def maximum_candidates(term: Term) -> Iterator[tuple[tuple[Term, ...], Term, Term]]:
     """Yield the numbers over which a `greatest` ranges as (variables, test, value), solving equations if possible."""
-    (number,), body = opened(term)
+    (number,), body = open_binder(term)
     for case in body.args if body.op == "or" else (body,):
-        parts = [opened(part) if part.op == "exists" else ((), part) for part in conjuncts(case)]
+        parts = [open_binder(part) if part.op == "exists" else ((), part) for part in conjuncts(case)]
         solution, test = solve([number], and_(*(inside for _, inside in parts)))
         bound = tuple(x for names, _ in parts for x in names)
         yield (bound, test, solution[number]) if solution else ((number,), case, number)
@@ -283,12 +285,12 @@ def contenders(term: Term) -> Iterator[tuple[tuple[Term, ...], Term, Term]]:
 _BUILDERS: dict[str, Any] = {"not": not_, "and": and_, "or": or_, "=": eq, "<=": le, "ite": ite}
 
 
-def rebuilt(term: Term, args: Sequence[Term]) -> Term:
+def with_args(term: Term, args: Sequence[Term]) -> Term:
     """Apply the term's operator to other arguments."""
-    if term.data == NUMBERED:
-        return numbered(*args)
+    if term.data == PROCESS_OF:
+        return process_of(*args)
     if term.data is not None:
-        return _term(term.op, term.sort, tuple(args), term.data)
+        return _intern(term.op, term.sort, tuple(args), term.data)
     return _BUILDERS[term.op](*args) if term.op in _BUILDERS else arithmetic(term.op, *args)
 
 
@@ -298,7 +300,7 @@ def substitute(term: Term, values: Mapping[Term, Term]) -> Term:
 
     def visit(t: Term) -> Term:
         if t not in done:
-            done[t] = t if t.free.keys().isdisjoint(values) else rebuilt(t, [visit(a) for a in t.args])
+            done[t] = t if t.free.keys().isdisjoint(values) else with_args(t, [visit(a) for a in t.args])
         return done[t]
 
     return visit(term)
@@ -317,9 +319,11 @@ def expand(term: Term, definitions: Definitions) -> Term:
             if isinstance(t.data, Binder):
                 if (t.op, t.data) not in binders:
                     params = [fresh(a.sort) for a in args]
-                    bound, body = opened(rebuilt(t, params))
+                    bound, body = open_binder(with_args(t, params))
                     inner = (
-                        exists(bound, visit(body)) if t.op == "exists" else binding(t.op, t.sort, bound, visit(body))
+                        exists(bound, visit(body))
+                        if t.op == "exists"
+                        else make_binder(t.op, t.sort, bound, visit(body))
                     )
                     binders[t.op, t.data] = params, inner
                 params, inner = binders[t.op, t.data]
@@ -327,19 +331,19 @@ def expand(term: Term, definitions: Definitions) -> Term:
             elif t.op == "apply" and t.data in definitions:
                 done[t] = substitute(definitions[t.data], dict(zip(t.data.axes, args, strict=True)))
             else:
-                done[t] = rebuilt(t, args)
+                done[t] = with_args(t, args)
         return done[t]
 
     return visit(term)
 
 
-def applications(term: Term, symbols: Iterable[Symbol]) -> Iterator[Term]:
+def find_applications(term: Term, symbols: Iterable[Symbol]) -> Iterator[Term]:
     """Yield every application of one of these functions in the term, also inside quantifiers."""
     wanted, seen, todo = frozenset(symbols), set(), [term]
     while todo:
         t = todo.pop()
         if t not in seen and not t.symbols.isdisjoint(wanted):
             seen.add(t)
-            todo.extend([opened(t)[1]] if isinstance(t.data, Binder) else t.args)
+            todo.extend([open_binder(t)[1]] if isinstance(t.data, Binder) else t.args)
             if t.op == "apply" and t.data in wanted:
                 yield t

@@ -10,19 +10,19 @@ from . import terms as t
 from .terms import Term
 
 
-class Member(str):
+class EnumWord(str):
     """A member of an Enum, represented as a word. It equals that member, and no string."""
 
     member: Enum
 
-    def __new__(cls, member: Enum) -> Member:
+    def __new__(cls, member: Enum) -> EnumWord:
         """Create the word for a member."""
         word = super().__new__(cls, member.name)
         word.member = member
         return word
 
     def __eq__(self, other: object) -> bool:
-        return self.member is (other.member if isinstance(other, Member) else other)
+        return self.member is (other.member if isinstance(other, EnumWord) else other)
 
     def __ne__(self, other: object) -> bool:
         return not self == other
@@ -35,7 +35,7 @@ class Member(str):
 
 
 @dataclass(frozen=True)
-class Text:
+class SymString:
     """A symbolic string: the first of the `words` whose test holds. The last word needs no test."""
 
     words: tuple[str, ...]
@@ -47,31 +47,33 @@ class Words(tuple[str, ...]):
 
     __slots__ = ()
 
-    def chosen(self, tests: Sequence[object]) -> str:
+    def select(self, tests: Sequence[object]) -> str:
         """Return the word for these values of the tests."""
         return next(word for word, test in zip(self, (*tests, True), strict=True) if test)
 
 
-def words_of(*texts: str | Text | Words) -> tuple[str, ...]:
+def possible_words(*strings: str | SymString | Words) -> tuple[str, ...]:
     """Return the words that any of the strings may be."""
-    each = ((text,) if isinstance(text, str) else text.words if isinstance(text, Text) else text for text in texts)
+    each = (
+        (text,) if isinstance(text, str) else text.words if isinstance(text, SymString) else text for text in strings
+    )
     return tuple(sorted({word for words in each for word in words}))
 
 
-def is_word(text: str | Text, word: str) -> Term:
+def is_word(string: str | SymString, word: str) -> Term:
     """Return the formula `string == word`."""
-    if isinstance(text, str) or word not in text.words:
-        return t.constant(text == word)
-    i = text.words.index(word)
-    return t.and_(*map(t.not_, text.tests[:i]), *text.tests[i : i + 1])
+    if isinstance(string, str) or word not in string.words:
+        return t.constant(string == word)
+    i = string.words.index(word)
+    return t.and_(*map(t.not_, string.tests[:i]), *string.tests[i : i + 1])
 
 
-def same_text(a: str | Text, b: str | Text) -> Term:
+def strings_equal(a: str | SymString, b: str | SymString) -> Term:
     """Return the formula `a == b`."""
-    return t.or_(*(t.and_(is_word(a, word), is_word(b, word)) for word in words_of(a)))
+    return t.or_(*(t.and_(is_word(a, word), is_word(b, word)) for word in possible_words(a)))
 
 
-def text_if(test: Term, a: str | Text, b: str | Text) -> Text:
+def merge_strings(test: Term, a: str | SymString, b: str | SymString) -> SymString:
     """Return the symbolic string `a if test else b`."""
-    words = words_of(a, b)
-    return Text(words, tuple(t.ite(test, is_word(a, word), is_word(b, word)) for word in words[:-1]))
+    words = possible_words(a, b)
+    return SymString(words, tuple(t.ite(test, is_word(a, word), is_word(b, word)) for word in words[:-1]))

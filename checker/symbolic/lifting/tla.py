@@ -14,16 +14,16 @@ from precede.models import Model
 
 from ...bounds import Bounds
 from ...loading import LoadedModel
-from ...tlc.supplied import GENERATED
+from ...tlc.supplied import GENERATED_MARKER
 from . import tla_semantic as semantic
 from . import values as v
-from .algorithm import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, STATE, TO, Action, lift, packet
+from .algorithm import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, STATE, TO, Action, symbolic_packet, translate_direct
 from .loops import Interpreter
-from .shape_types import AnyOrder, parts
-from .shapes import generic, part_of
-from .tla_text import RULE, Writer, is_unchanged, variables_of
+from .shape_types import AnyOrder, walk_shapes
+from .shapes import arbitrary_value, get_part
+from .tla_text import SEPARATOR, DefinitionWriter, is_unchanged, state_variables
 from .tla_transport import TransportModule
-from .values import Outside, Value
+from .values import Unsupported, Value
 
 HELPERS = {
     "Numbers": "(* The numbers that an entry of a set can have. *)\nNumbers == 0..MaxSends",
@@ -66,23 +66,23 @@ MissingInPacket == NothingMissingInPacket(PacketFacts)
 RedundantInPacket == NothingRedundantInPacket(PacketFacts)"""
 
 
-def module_text(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
+def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
     """Return the text of the module `name` for a model with its readings and parameters. Raises Unsupported."""
-    module = _Module(loaded.model) if loaded.model.direct else TransportModule(loaded.model, bounds)
-    body = "\n\n".join(module.parts())
+    module = _DirectModule(loaded.model) if loaded.model.direct else TransportModule(loaded.model, bounds)
+    body = "\n\n".join(module.definitions())
     standard = "Integers"
     if loaded.model.direct and "Listed(" in body:  # CausalTransport has both
         standard, body = "Integers, Sequences", "Range(s_) == {s_[n_] : n_ \\in DOMAIN s_}\n\n" + body
     helpers = HELPERS
     if loaded.model.semantic:
-        standard, helpers = f"SemanticHistory, {standard}", HELPERS | {"Numbers": semantic.NUMBERS}
+        standard, helpers = f"SemanticHistory, {standard}", HELPERS | {"Numbers": semantic.SEMANTIC_NUMBERS}
     chosen = [
         *(id + letter for id, letter in loaded.readings.items()),
         *(f"{n}={x}" for n, x in loaded.settings.items()),
     ]
     about = re.sub(r"[^\w =,-]", "", " ".join([type(loaded.model).__name__, *chosen]), flags=re.ASCII)
     head = [
-        f"---- MODULE {name} ----".center(79, "-") + f"\n\\* {GENERATED} {about}.\n"
+        f"---- MODULE {name} ----".center(79, "-") + f"\n\\* {GENERATED_MARKER} {about}.\n"
         f"\\* {module.base} has the network, the causal pasts and the properties.\nEXTENDS {module.base}, {standard}",
         'ASSUME /\\ Procs = 1..Cardinality(Procs)\n       /\\ Self \\in {"forbidden", "network"}'
         + '\n       /\\ Load = "unicast"' * (bounds.dests == "unicast" and not loaded.model.direct),
@@ -90,77 +90,88 @@ def module_text(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
             [f"VARIABLES {', '.join(module.variables)} \\* each has one value for each process"]
             * bool(module.variables)
         ),
-        *[semantic.VARIABLE] * loaded.model.semantic,
+        *[semantic.EVENTS_VARIABLE] * loaded.model.semantic,
         f"vars == <<{', '.join([module.base_variables, *['events'] * loaded.model.semantic, *module.variables])}>>",
     ]
     return "\n\n".join([*head, *(text for word, text in helpers.items() if word in body), body]) + f"\n{'=' * 79}\n"
 
 
-class _Module:
+class _DirectModule:
     """Generates the definitions of the module for a direct model."""
+
     base, base_variables = "CausalSystem", "systemVars"
 
     def __init__(self, model: Model) -> None:
-        self.model, self.algorithm = model, lift(model)
-        self.variables = variables_of(self.algorithm.state)
-        if any(getattr(x, "kind", None) is AnyOrder for x in parts(self.algorithm.state, self.algorithm.control)):
+        self.model, self.algorithm = model, translate_direct(model)
+        self.variables = state_variables(self.algorithm.state)
+        if any(getattr(x, "kind", None) is AnyOrder for x in walk_shapes(self.algorithm.state, self.algorithm.control)):
             what = "a tuple of varying length is stored, and its order is not known"
-            raise Outside(what, "store a frozenset, or tuple(sorted(...))").at(self.algorithm.send.place)
+            raise Unsupported(what, "store a frozenset, or tuple(sorted(...))").at(self.algorithm.send.location)
 
     def _define(self, name: str, parameters: str, value: Value) -> str:
         me, to, msg = ("packet.to", "packet.to", "packet.msg") if "packet" in parameters else ("i", "to", "msg")
         roots = {path: (f"{variable}[{me}]", shape) for variable, (_, path, shape) in self.variables.items()}
         roots[CONTROL] = "packet.control", self.algorithm.control
         given = {ME: me, TO: to, SENDER: f"{msg}.sender", NUMBER: f"{msg}.number", DEPENDS_ON: "dependsOn"}
-        return Writer(roots, given, f"{msg}.dests", self.variables).definition(f"{name}({parameters})", value)
+        return DefinitionWriter(roots, given, f"{msg}.dests", self.variables).format_definition(
+            f"{name}({parameters})", value
+        )
 
-    def _step(self, action: Action, parameters: str, me: str, text: str) -> Iterator[str]:
+    def _define_action(self, action: Action, parameters: str, me: str, text: str) -> Iterator[str]:
         """Yield the new value of each variable that the step changes, and then the action, which begins with `text`."""
-        for variable, (place, path, shape) in self.variables.items():
+        for variable, (indexes, path, shape) in self.variables.items():
             if is_unchanged(shape, path, action.cells):
                 text += f"\n    /\\ UNCHANGED {variable}"
             else:
                 name = f"{variable}_after_{action.name}"
-                yield self._define(name, parameters, part_of(action.state, place))
+                yield self._define(name, parameters, get_part(action.state, indexes))
                 text += f"\n    /\\ {variable}' = [{variable} EXCEPT ![{me}] = {name}({parameters})]"
         yield text
 
-    def parts(self) -> Iterator[str]:
-        algorithm, init = self.algorithm, "Init ==\n    /\\ SystemInit" + semantic.INIT * self.model.semantic
-        for variable, (place, _, _) in self.variables.items():
-            yield self._define(f"{variable}_at_start", "i", part_of(algorithm.start.state, place))
+    def definitions(self) -> Iterator[str]:
+        algorithm, init = self.algorithm, "Init ==\n    /\\ SystemInit" + semantic.EVENTS_INIT * self.model.semantic
+        for variable, (indexes, _, _) in self.variables.items():
+            yield self._define(f"{variable}_at_start", "i", get_part(algorithm.start.state, indexes))
             init += f"\n    /\\ {variable} = [i \\in Procs |-> {variable}_at_start(i)]"
         yield init
-        yield from self._semantic_steps() if self.model.semantic else self._steps()
-        with suppress(Outside):  # the model states no facts, or none that can be translated: TLC leaves Minimality out
+        yield from self._semantic_actions() if self.model.semantic else self._causal_actions()
+        with suppress(
+            Unsupported
+        ):  # the model states no facts, or none that can be translated: TLC leaves Minimality out
             yield from [
-                self._define("StateFacts", "i", self._facts("state_facts", generic(algorithm.state, STATE))),
-                self._define("PacketFacts", "packet", self._facts("packet_facts", packet(algorithm.control, TO))),
+                self._define(
+                    "StateFacts", "i", self._evaluate_facts("state_facts", arbitrary_value(algorithm.state, STATE))
+                ),
+                self._define(
+                    "PacketFacts",
+                    "packet",
+                    self._evaluate_facts("packet_facts", symbolic_packet(algorithm.control, TO)),
+                ),
                 MINIMALITY,
             ]
 
-    def _semantic_steps(self) -> Iterator[str]:
-        yield semantic.EVENTS
+    def _semantic_actions(self) -> Iterator[str]:
+        yield semantic.EVENT_OPERATORS
         for action in self.algorithm.actions[1:]:
-            comment, guard, parameters, me, text = semantic.STEPS[action.name]
-            yield f"{RULE}\n(* {action.name}: {comment} *)"
+            comment, guard, parameters, me, text = semantic.SEMANTIC_ACTIONS[action.name]
+            yield f"{SEPARATOR}\n(* {action.name}: {comment} *)"
             yield self._define(guard, parameters, action.guard)
             if action.name == "send":
                 yield self._define("Control", f"{parameters}, to", action.control)
-            yield from self._step(action, parameters, me, text)
-        yield f"{RULE}\n{semantic.system(SYSTEM, bool(self.algorithm.internal))}"
+            yield from self._define_action(action, parameters, me, text)
+        yield f"{SEPARATOR}\n{semantic._semantic_specification(SYSTEM, bool(self.algorithm.internal))}"
 
-    def _steps(self) -> Iterator[str]:
+    def _causal_actions(self) -> Iterator[str]:
         algorithm = self.algorithm
-        yield f"{RULE}\n(* send: process i sends msg, and the copy to `to' carries Control. *)"
+        yield f"{SEPARATOR}\n(* send: process i sends msg, and the copy to `to' carries Control. *)"
         yield self._define("CanSend", "i, msg", algorithm.send.guard)
         yield self._define("Control", "i, msg, to", algorithm.send.control)
-        yield from self._step(algorithm.send, "i, msg", "i", SEND)
-        yield f"{RULE}\n(* receive: a packet waits until it is Ready, and is delivered then. *)"
+        yield from self._define_action(algorithm.send, "i, msg", "i", SEND)
+        yield f"{SEPARATOR}\n(* receive: a packet waits until it is Ready, and is delivered then. *)"
         yield self._define("Ready", "packet", algorithm.receive.guard)
-        yield from self._step(algorithm.receive, "packet", "packet.to", RECEIVE)
-        yield f"{RULE}\n{SYSTEM}"
+        yield from self._define_action(algorithm.receive, "packet", "packet.to", RECEIVE)
+        yield f"{SEPARATOR}\n{SYSTEM}"
 
-    def _facts(self, method: str, argument: Value) -> v.Many:
+    def _evaluate_facts(self, method: str, argument: Value) -> v.SymCollection:
         run = Interpreter()
-        return run.set_of(run.call(run.attribute(self.model, method), [argument], {}))
+        return run.to_set(run.call(run.attribute(self.model, method), [argument], {}))

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-VARIABLE = r"VARIABLE events \* events[i]: the events of process i, with their dependencies"
-INIT = "\n    /\\ events = [i \\in Procs |-> <<>>]"
-NUMBERS = r"""(* The numbers that an entry of a set can have: those of messages and of events. *)
+EVENTS_VARIABLE = r"VARIABLE events \* events[i]: the events of process i, with their dependencies"
+EVENTS_INIT = "\n    /\\ events = [i \\in Procs |-> <<>>]"
+SEMANTIC_NUMBERS = r"""(* The numbers that an entry of a set can have: those of messages and of events. *)
 Numbers == (0..MaxSends) \cup UNION {0..(Len(events[i]) + 1) : i \in Procs}"""
-EVENTS = r"""(* The events on which the next event of i may depend; 0 stands for none. *)
+EVENT_OPERATORS = r"""(* The events on which the next event of i may depend; 0 stands for none. *)
 Earlier(i) == 0..Len(events[i])
 
 Happens(i, event_) == events' = [events EXCEPT ![i] = Append(@, event_)]"""
 
 
-class StepText(NamedTuple):
+class ActionText(NamedTuple):
     """An action's comment, the name of its guard, its parameters, the acting process, and its first lines."""
 
     comment: str
@@ -24,8 +24,8 @@ class StepText(NamedTuple):
     text: str
 
 
-STEPS = {
-    "send": StepText(
+SEMANTIC_ACTIONS = {
+    "send": ActionText(
         "process i sends msg, and the copy to `to' carries Control.", "CanSend", "i, msg, dependsOn", "i",
         r"""Send(i, Dests) ==
     LET msg == NextMessage(i, Dests) IN \E dependsOn \in Earlier(i) :
@@ -33,7 +33,7 @@ STEPS = {
     /\ Transmit(msg, LAMBDA to : Control(i, msg, dependsOn, to))
     /\ Happens(i, SendEvent(msg, dependsOn))""",
     ),
-    "receive": StepText(
+    "receive": ActionText(
         "a packet waits until it is Ready, and is delivered then.", "CanReceive", "packet, dependsOn", "packet.to",
         r"""Ready(packet) == \E dependsOn \in Earlier(packet.to) : CanReceive(packet, dependsOn)
 
@@ -42,7 +42,7 @@ ReceivePacket(packet) == \E dependsOn \in Earlier(packet.to) :
     /\ Deliver(packet)
     /\ Happens(packet.to, DeliveryEvent(packet.msg, dependsOn))""",
     ),
-    "internal": StepText(
+    "internal": ActionText(
         "an event of process i that sends and delivers nothing.", "CanHappen", "i, dependsOn", "i",
         r"""Internal(i) == \E dependsOn \in Earlier(i) :
     /\ CanHappen(i, dependsOn)
@@ -50,7 +50,7 @@ ReceivePacket(packet) == \E dependsOn \in Earlier(packet.to) :
     /\ UNCHANGED systemVars""",
     ),
 }  # fmt: skip
-PROPERTIES = r"""TypeOK == SystemTypeOK /\ AreEvents(events, Procs)
+SEMANTIC_PROPERTIES = r"""TypeOK == SystemTypeOK /\ AreEvents(events, Procs)
 
 MayBeDelivered(msg, i) == MustPrecede(events, msg, i) \subseteq DeliveredAt(past[i], i)
 
@@ -65,9 +65,9 @@ NoNeedlessDelay == \A packet \in network : MayBeDelivered(packet.msg, packet.to)
 NotStuck == NeverStuck(Ready)"""
 
 
-def system(causal: str, has_internal: bool) -> str:
+def _semantic_specification(causal: str, has_internal: bool) -> str:
     """Adapt Next, fairness and the properties from causal order to semantic order."""
-    text = causal.partition("TypeOK ==")[0] + PROPERTIES
+    text = causal.partition("TypeOK ==")[0] + SEMANTIC_PROPERTIES
     if not has_internal:
         return text
     text = text.replace("\n\nFairness ==", "\n    \\/ \\E i \\in Procs : Internal(i)\n\nFairness ==")

@@ -13,15 +13,15 @@ from ...bounds import Bounds
 from . import terms as f
 from . import values as v
 from .algorithm import CONTROL, ME, NUMBER, SENDER, TO
-from .prompt import without_own_copies
-from .protocol import FROM, SIGNAL, Handler, Move, lift_protocol
-from .shapes import Fields, Fixed, Shape, part_of
-from .solver import valid
-from .tla_syntax import quoted, selectors
-from .tla_text import RULE, Named, Verbatim, Writer, is_unchanged, variables_of
-from .values import Branch, Many, Outside
+from .prompt import simplify_without_self_sends
+from .protocol import FROM, SIGNAL, Handler, Move, translate_protocol
+from .shapes import Fields, Fixed, Shape, get_part
+from .solver import is_valid
+from .tla_syntax import quote, selectors
+from .tla_text import SEPARATOR, DefinitionWriter, RecordType, Verbatim, is_unchanged, state_variables
+from .values import Branch, SymCollection, Unsupported
 
-TAKE = r"""(* Process i takes a step; before_ is its past, athand_ has arrived there, net_ stays in transit. *)
+TAKE_STEP = r"""(* Process i takes a step; before_ is its past, athand_ has arrived there, net_ stays in transit. *)
 TakeStep(i, step_, before_, athand_, net_) ==
     LET Wire_(p_) ==
             IF "message" \in DOMAIN p_
@@ -72,67 +72,69 @@ class TransportModule:
     base, base_variables = "CausalTransport", "transportVars"
 
     def __init__(self, model: Model, bounds: Bounds) -> None:
-        self.protocol, self.queued = lift_protocol(model, bounds.dests), bounds.channel.startswith("fifo")
+        self.protocol, self.is_fifo = translate_protocol(model, bounds.dests), bounds.channel.startswith("fifo")
         if bounds.self_addressed == "forbidden":
-            self.protocol = without_own_copies(model, bounds.dests, self.protocol)
-        self.variables = variables_of(self.protocol.state)
+            self.protocol = simplify_without_self_sends(model, bounds.dests, self.protocol)
+        self.variables = state_variables(self.protocol.state)
 
-    def parts(self) -> Iterator[str]:
+    def definitions(self) -> Iterator[str]:
         """Yield the definitions. Raises Unsupported."""
-        (start, *handlers), init, take = self.protocol.handlers, "Init ==\n    /\\ TransportInit", TAKE
-        for variable, (place, _, _) in self.variables.items():
-            yield self._writer(start).definition(f"{variable}_at_start(i)", part_of(start.moves[0].state, place))
+        (start, *handlers), init, take = self.protocol.handlers, "Init ==\n    /\\ TransportInit", TAKE_STEP
+        for variable, (indexes, _, _) in self.variables.items():
+            yield self._create_writer(start).format_definition(
+                f"{variable}_at_start(i)", get_part(start.moves[0].state, indexes)
+            )
             init += f"\n    /\\ {variable} = [i \\in Procs |-> {variable}_at_start(i)]"
             take += f"\n        /\\ {variable}' = [{variable} EXCEPT ![i] = step_.state.{variable}]"
         yield init
-        yield f"{RULE}\n(* Each method of the model, as the set of the steps that it gives. *)"
+        yield f"{SEPARATOR}\n(* Each method of the model, as the set of the steps that it gives. *)"
         kinds = []
         for handler in handlers:
             number = "" if handler.kind is None else handler.kind + 1
             head = f"{handler.name.title()}Steps{number}({PARAMETERS[handler.name]})"
-            writer = self._writer(handler)
-            steps = (Branch(move.bound, move.guard, self._step(handler, move, writer)) for move in handler.moves)
-            yield writer.definition(head, Many(set, tuple(steps)), handler.choices)
+            writer = self._create_writer(handler)
+            steps = (Branch(move.bound, move.guard, self._step_record(handler, move, writer)) for move in handler.moves)
+            yield writer.format_definition(head, SymCollection(set, tuple(steps)), handler.choices)
             if handler.kind is not None:
-                kinds.append(f"{self._is_of_kind(handler.kind, handler)} -> {head}")
+                kinds.append(f"{self._format_kind_test(handler.kind, handler)} -> {head}")
         yield "SignalSteps(packet) ==" + ("\n    CASE " + "\n      [] ".join(kinds) if kinds else " {}")
-        yield f"{RULE}\n{take}\n\n{SYSTEM}"
+        yield f"{SEPARATOR}\n{take}\n\n{SYSTEM}"
 
-    def _writer(self, handler: Handler) -> Writer:
+    def _create_writer(self, handler: Handler) -> DefinitionWriter:
         me, msg = ("packet.to", "packet.msg") if PARAMETERS[handler.name] == "packet" else ("i", "msg")
         roots = {path: (f"{variable}[{me}]", shape) for variable, (_, path, shape) in self.variables.items()}
         roots[CONTROL] = "packet.control", self.protocol.control
         if handler.kind is not None:
             roots[SIGNAL] = "packet.control", self.protocol.signals[handler.kind]
         given = {ME: me, FROM: "packet.from", SENDER: f"{msg}.sender", NUMBER: f"{msg}.number"}
-        return Writer(roots, given, f"{msg}.dests", self.variables)
+        return DefinitionWriter(roots, given, f"{msg}.dests", self.variables)
 
-    def _step(self, handler: Handler, move: Move, writer: Writer) -> v.Row:
+    def _step_record(self, handler: Handler, move: Move, writer: DefinitionWriter) -> v.SymTuple:
         to_one = [x.branch._replace(test=f.and_(x.branch.test, f.eq(x.to, TO))) for x in move.transmissions]
-        if self.queued and not v.is_ordered(move.packets) and not valid(f.not_(v.several(to_one))):
+        if self.is_fifo and not v.is_ordered(move.packets) and not is_valid(f.not_(v.has_several(to_one))):
             what = "a step may transmit several packets to one process, and their order is not known"
-            raise Outside(what, "use --channel unordered").at(handler.place)
+            raise Unsupported(what, "use --channel unordered").at(handler.location)
         values = (
-            Verbatim(writer.roots[path][0]) if is_unchanged(shape, path, move.cells) else part_of(move.state, place)
-            for place, path, shape in self.variables.values()
+            Verbatim(writer.roots[path][0]) if is_unchanged(shape, path, move.cells) else get_part(move.state, indexes)
+            for indexes, path, shape in self.variables.values()
         )
         state, delivered = (
-            v.Row(Named(tuple(self.variables)), tuple(values)),
-            Many(set, tuple(v.branches(move.delivered))),
+            v.SymTuple(RecordType(tuple(self.variables)), tuple(values)),
+            SymCollection(set, tuple(v.branches(move.delivered))),
         )
-        return v.Row(Named(("state", "packets", "delivered")), (state, move.packets, delivered))
+        return v.SymTuple(RecordType(("state", "packets", "delivered")), (state, move.packets, delivered))
 
-    def _is_of_kind(self, kind: int, handler: Handler) -> str:
-        texts = [dict(_texts(shape, "packet.control")) for shape in self.protocol.signals]
-        shared = [place for place in texts[kind] if all(place in other for other in texts)]
-        if sum(all(other[place] == texts[kind][place] for place in shared) for other in texts) > 1:
+    def _format_kind_test(self, kind: int, handler: Handler) -> str:
+        texts = [dict(_constant_fields(shape, "packet.control")) for shape in self.protocol.signals]
+        shared = [expression for expression in texts[kind] if all(expression in other for other in texts)]
+        if sum(all(other[expression] == texts[kind][expression] for expression in shared) for other in texts) > 1:
             what = "TLC cannot tell the kinds of signals apart"
-            raise Outside(what, 'begin each with a text, as in ("ack", t)').at(handler.place)
-        return " /\\ ".join(f"{place} = {texts[kind][place]}" for place in shared) or "TRUE"
+            raise Unsupported(what, 'begin each with a text, as in ("ack", t)').at(handler.location)
+        return " /\\ ".join(f"{expression} = {texts[kind][expression]}" for expression in shared) or "TRUE"
 
 
-def _texts(shape: Shape, place: str) -> Iterator[tuple[str, str]]:
+def _constant_fields(shape: Shape, expression: str) -> Iterator[tuple[str, str]]:
     if isinstance(shape, Fixed):
-        yield place, quoted(shape.value)
+        yield expression, quote(shape.value)
     for part, selector in zip(shape.parts, selectors(shape), strict=True) if isinstance(shape, Fields) else ():
-        yield from _texts(part, place + selector)
+        yield from _constant_fields(part, expression + selector)

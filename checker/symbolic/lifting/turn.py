@@ -16,30 +16,32 @@ from . import scopes
 from . import terms as t
 from . import values as v
 from .algorithm import STATE
-from .loops import changed_by, changed_in_place
-from .paths import Path
+from .loops import modified_names, mutated_names
+from .paths import PathInterpreter
 from .scopes import Scope
-from .solver import valid
-from .statements import GOES_ON, Flow
+from .solver import is_valid
+from .statements import FALLS_THROUGH, Flow
 from .terms import Term
-from .values import Branch, Many, Outside, Row, Value
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
-ONE_ENTRY = "handle one entry in each turn, and leave the inner loop with `break`"
+ONE_ENTRY_ADVICE = "handle one entry in each turn, and leave the inner loop with `break`"
 
 
-class Turn(Path):
+class Iteration(PathInterpreter):
     """Executes the `body` of a loop in its scope. The `persistent` variables hold parts of the state, or results.
 
     An inner `for` may handle several entries. Each then counts as an iteration of the outer loop, which is sound
     provided that handling one of the entries `offered` leaves the others available.
     """
 
-    def __init__(self, outer: Path, body: Sequence[ast.stmt], lasting: Collection[str], decisions: list[bool]) -> None:
-        super().__init__(outer.load, outer.place, decisions)
-        self.scope, self.body, self.lasting, self._forking = outer.scope, body, lasting, [outer.scope]
+    def __init__(
+        self, outer: PathInterpreter, body: Sequence[ast.stmt], persistent: Collection[str], decisions: list[bool]
+    ) -> None:
+        super().__init__(outer.load, outer.location, decisions)
+        self.scope, self.body, self.persistent, self._forking = outer.scope, body, persistent, [outer.scope]
         self.iterators = list(outer.iterators)
         self.offered: Branch | None = None
-        self.goes_on = False
+        self.continues = False
         self.results: dict[Any, Value] = {}
         """The parts of the variables after the iteration, by their paths."""
         self._heads: dict[int, tuple[Value, Value]] = {}
@@ -51,15 +53,15 @@ class Turn(Path):
 
     def run(self) -> None:
         """Execute the iteration."""
-        reached, exits = self.block(self.body)
+        reached, exits = self.execute_block(self.body)
         if reached.op != "const" or any(one.kind is ast.Return or one.test is not t.TRUE for one in exits):
-            raise Outside("the loop returns in several ways", "leave it with `break`, and return after it")
-        self.goes_on = all(one.kind is ast.Continue for one in exits)
+            raise Unsupported("the loop returns in several ways", "leave it with `break`, and return after it")
+        self.continues = all(one.kind is ast.Continue for one in exits)
 
-    def _any_of(self, items: Value) -> Value:
-        self.need(has := v.truth(items), "there is a first item")
+    def _choose_any(self, items: Value) -> Value:
+        self.require(has := v.to_bool(items), "there is a first item")
         *others, last = v.branches(items)
-        branch = next((b for b in others if self.decide()), last)
+        branch = next((b for b in others if self.next_decision()), last)
         is_there = t.implies(self.path, branch.test)
         self.guard = t.and_(*(x for x in t.conjuncts(self.guard) if x is not has or not self.is_certain), is_there)
         return branch.item
@@ -69,10 +71,10 @@ class Turn(Path):
         if alone or self.depth or not _are_entries(items):
             return super().head(items, alone)
         if items.ordered:
-            with suppress(Outside):
+            with suppress(Unsupported):
                 return super().head(items)
         if id(items) not in self._heads or not self.is_certain:
-            found = self._any_of(items)
+            found = self._choose_any(items)
             self._heads |= {id(items): (items, found)} if self.is_certain else {}
             return found
         return self._heads[id(items)][1]
@@ -81,100 +83,108 @@ class Turn(Path):
         if self.depth or not _are_entries(items):
             return super()._best_item(op, items, key)
         self.sort_keys(items, key)
-        return self._any_of(items)
+        return self._choose_any(items)
 
     def sliced(self, value: Value, start: Term | None, stop: Term | None) -> Value:
         """Evaluate `value[start:stop]`."""
         is_copy = start is stop is None and v.is_a(value, list, tuple)
         return value if is_copy else super().sliced(value, start, stop)
 
-    def changed(self, value: Value, name: str, args: list[Value]) -> Value:
+    def mutate(self, value: Value, name: str, args: list[Value]) -> Value:
         """Return the collection after the statement `value.name(*args)`."""
-        if name != "remove" or len(args) != 1 or not isinstance(value, Many) or value.kind is not list:
-            return super().changed(value, name, args)
-        twice = v.several(v.where(value, lambda item: v.equal(item, args[0])))
-        self.need(t.and_(v.contains(value, args[0]), t.not_(twice)), "the list has the item exactly once")
-        return replace(value, branches=v.where(value, lambda item: t.not_(v.equal(item, args[0]))), vector=False)
+        if name != "remove" or len(args) != 1 or not isinstance(value, SymCollection) or value.kind is not list:
+            return super().mutate(value, name, args)
+        twice = v.has_several(v.filter_branches(value, lambda item: v.equal(item, args[0])))
+        self.require(t.and_(v.contains(value, args[0]), t.not_(twice)), "the list has the item exactly once")
+        return replace(
+            value, branches=v.filter_branches(value, lambda item: t.not_(v.equal(item, args[0]))), vector=False
+        )
 
-    def statement(self, node: ast.stmt) -> Flow:
+    def execute(self, node: ast.stmt) -> Flow:
         """Execute one statement."""
         if self._watched:
             scope, depth, names, paths = self._watched
             own = node.test if isinstance(node, ast.If) else node
-            if self.scope is scope and self.depth == depth and names.intersection(changed_by(own)):
+            if self.scope is scope and self.depth == depth and names.intersection(modified_names(own)):
                 paths.append(self.path)
         match node:
             case ast.Assign(
                 [target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [] | [ast.Constant(0)] as at, [])
             ):
-                items, _ = self.value(owner), self.arguments(at)  # the pattern also matches 0.0
+                items, _ = self.evaluate(owner), self.evaluate_arguments(at)  # the pattern also matches 0.0
                 if not self.depth and v.is_a(items, list) and _are_entries(items) and not (at and items.ordered):
-                    self._change(owner, self.changed(items, "remove", [entry := self._any_of(items)]), None)
+                    self._store_mutation(owner, self.mutate(items, "remove", [entry := self._choose_any(items)]), None)
                     self.assign(target, entry)
-                    return GOES_ON
+                    return FALLS_THROUGH
         if isinstance(node, ast.For) and self.is_certain:
-            leaves = any(isinstance(n, ast.Break | ast.Return) for n in scopes.own_nodes(node.body))
-            acts = self.scope is self._forking[0] and sum(name in self.lasting for name in changed_by(node)) > 1
-            if (leaves or acts) and _are_entries(items := self.value(node.iter)) and len(items.branches) == 1:
-                return self._search(node, items)
-        return super().statement(node)
+            leaves = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
+            acts = self.scope is self._forking[0] and sum(name in self.persistent for name in modified_names(node)) > 1
+            if (leaves or acts) and _are_entries(items := self.evaluate(node.iter)) and len(items.branches) == 1:
+                return self._execute_inner_loop(node, items)
+        return super().execute(node)
 
-    def _search(self, node: ast.For, items: Many) -> Flow:
+    def _execute_inner_loop(self, node: ast.For, items: SymCollection) -> Flow:
         """Execute an inner loop for one arbitrary entry that has an effect, or for none if no entry has one."""
-        (entry,), scope, targets = v.branches(self.items(items)), self.scope, scopes.assigned([node.target])
-        live = {name for name, value in scope.variables.items() if not isinstance(value, Outside)}
-        watched = live.intersection(changed_by(node)).difference(targets)
-        temporary = self._unknown([name for name in changed_by(node) if name not in watched])
+        (entry,), scope, targets = v.branches(self.iterate(items)), self.scope, scopes.assigned_names([node.target])
+        live = {name for name, value in scope.variables.items() if not isinstance(value, Unsupported)}
+        watched = live.intersection(modified_names(node)).difference(targets)
+        temporary = self._mark_unreadable([name for name in modified_names(node) if name not in watched])
         scope.variables |= temporary
-        acts, goes_on = self._effect(node, entry, watched)
+        acts, goes_on = self._find_effect(node, entry, watched)
         any_acts = t.exists(entry.bound, t.and_(entry.test, acts))
         if not self.fork(any_acts):
-            return self.block(node.orelse)
+            return self.execute_block(node.orelse)
         self.guard = t.and_(*(x for x in t.conjuncts(self.guard) if x is not any_acts))
-        if repeats := not valid(t.not_(t.and_(acts, goes_on))):
+        if repeats := not is_valid(t.not_(t.and_(acts, goes_on))):
             self._require_independence(node, items)
             self.offered = entry._replace(test=t.and_(self.guard, entry.test))
-            scope.variables |= self._unknown([name for name in changed_by(*self.body) if name not in self.lasting])
-            self._effect(node, entry, watched)
+            scope.variables |= self._mark_unreadable(
+                [name for name in modified_names(*self.body) if name not in self.persistent]
+            )
+            self._find_effect(node, entry, watched)
         self.guard = t.and_(self.guard, entry.test, acts)
         self._forking.append(scope)
-        flow = self._turn(node, entry.item)
+        flow = self._execute_iteration(node, entry.item)
         if flow[0] is t.FALSE:
-            return self._resumed(flow, ast.Break)
+            return self._join_jumps(flow, ast.Break)
         if flow[1] or not repeats:
-            raise Outside("the inner loop ends in several ways", ONE_ENTRY)
+            raise Unsupported("the inner loop ends in several ways", ONE_ENTRY_ADVICE)
         scope.variables |= temporary
-        return self.block(node.orelse)
+        return self.execute_block(node.orelse)
 
-    def _unknown(self, names: list[str]) -> dict[str, Outside]:
-        return {name: Outside(f"{name} depends on the order of this loop", ONE_ENTRY).at(self.place) for name in names}
+    def _mark_unreadable(self, names: list[str]) -> dict[str, Unsupported]:
+        return {
+            name: Unsupported(f"{name} depends on the order of this loop", ONE_ENTRY_ADVICE).at(self.location)
+            for name in names
+        }
 
-    def _effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term]:
+    def _find_effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term]:
         """Return the conditions that the body changes a watched variable or exits, and that the loop continues."""
         scope, paths = self.scope, list[Term]()
         before, self._watched = (dict(scope.variables), dict(scope.owned)), (scope, 1, watched, paths)
         with self.assuming(entry.test, loops=1):
-            goes_on, exits = self._turn(node, entry.item)
+            goes_on, exits = self._execute_iteration(node, entry.item)
         (scope.variables, scope.owned), self._watched = before, None
         return t.or_(*paths, *(t.and_(entry.test, one.test) for one in exits)), goes_on
 
-    def _require_independence(self, node: ast.For, items: Many) -> None:
+    def _require_independence(self, node: ast.For, items: SymCollection) -> None:
         """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one."""
-        everywhere, here = ([*scopes.assigned(nodes), *changed_in_place(*nodes)] for nodes in (self.body, node.body))
+        everywhere, here = ([*scopes.assigned_names(nodes), *mutated_names(*nodes)] for nodes in (self.body, node.body))
         if self.offered or len(self._forking) > 1 or self.scope is not self._forking[0]:
-            raise Outside("a turn has several loops over entries", ONE_ENTRY)
-        for name in self.lasting:
+            raise Unsupported("a turn has several loops over entries", ONE_ENTRY_ADVICE)
+        for name in self.persistent:
             if everywhere.count(name) != here.count(name):
-                raise Outside(f"{name} changes both in this loop and around it", ONE_ENTRY)
-        is_shared = items.kind not in (tuple, frozenset) and not self._fresh(node.iter)
-        if is_shared and set(scopes.mentioned(node.iter)) & set(changed_in_place(node)):
-            raise Outside("the loop changes what it iterates over", "iterate over list(...) or sorted(...) of it")
+                raise Unsupported(f"{name} changes both in this loop and around it", ONE_ENTRY_ADVICE)
+        is_shared = items.kind not in (tuple, frozenset) and not self._fresh_depth(node.iter)
+        if is_shared and set(scopes.mentioned_names(node.iter)) & set(mutated_names(node)):
+            raise Unsupported("the loop changes what it iterates over", "iterate over list(...) or sorted(...) of it")
 
 
 def _are_entries(items: Value) -> bool:
     """Return whether these are records from a set or a queue of the state."""
-    return isinstance(items, Many) and any(
-        isinstance(b.item, Row) and any(s.name.startswith(STATE) and ".entry" not in s.name for s in b.test.symbols)
+    return isinstance(items, SymCollection) and any(
+        isinstance(b.item, SymTuple)
+        and any(s.name.startswith(STATE) and ".entry" not in s.name for s in b.test.symbols)
         for b in items.branches
         if b.bound
     )

@@ -13,50 +13,52 @@ from precede.models import Message, Packet, Signal
 from . import shapes
 from . import terms as t
 from . import values as v
-from .preconditions import confusable
-from .solver import valid
+from .preconditions import are_confusable
+from .solver import is_valid
 from .terms import Symbol
-from .values import Branch, Many, Outside, Row, Value
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
-Place = tuple[str | int, ...]
+PartPath = tuple[str | int, ...]
 """The name of a variable, followed by the indexes that lead to one of its parts."""
-UNKNOWN = v.Opaque("a result of an earlier turn")
+OPAQUE_ITEM = v.Opaque("a result of an earlier turn")
 """An item that no operation accepts."""
 
 
 def _has_parts(value: Value) -> bool:
-    if v.is_a(value, tuple) and isinstance(value, Row):
+    if v.is_a(value, tuple) and isinstance(value, SymTuple):
         return bool(value.items) and not v.is_a(value.items[0], Message, Packet, Signal)
-    return isinstance(value, Row) and value.kind is not list
+    return isinstance(value, SymTuple) and value.kind is not list
 
 
-def parts(value: Value, place: Place = ()) -> Iterator[tuple[Place, Value]]:
+def split_parts(value: Value, path: PartPath = ()) -> Iterator[tuple[PartPath, Value]]:
     """Yield the fields of nested records and tuples with their paths. A tuple of messages or packets is one part."""
     if _has_parts(value):
         for i, item in enumerate(value.items):
-            yield from parts(item, (*place, i))
+            yield from split_parts(item, (*path, i))
     else:
-        yield place, value
+        yield path, value
 
 
-def parts_like(value: Value, model: Value, place: Place) -> Iterator[tuple[Place, Value]]:
+def split_like(value: Value, prototype: Value, path: PartPath) -> Iterator[tuple[PartPath, Value]]:
     """Split a value into parts as `prototype` is split. Raises Unsupported if its structure differs."""
-    if isinstance(value, Outside):
+    if isinstance(value, Unsupported):
         raise value
-    if not _has_parts(model):
-        yield place, value
-    elif isinstance(value, Row) and (value.kind, len(value.items)) == (model.kind, len(model.items)):
-        for i, both in enumerate(zip(value.items, model.items, strict=True)):
-            yield from parts_like(*both, (*place, i))
+    if not _has_parts(prototype):
+        yield path, value
+    elif isinstance(value, SymTuple) and (value.kind, len(value.items)) == (prototype.kind, len(prototype.items)):
+        for i, both in enumerate(zip(value.items, prototype.items, strict=True)):
+            yield from split_like(*both, (*path, i))
     else:
-        raise Outside(f"the loop turns {v.noun(model)} into {v.noun(value)}", "keep the type of each variable")
+        raise Unsupported(
+            f"the loop turns {v.describe(prototype)} into {v.describe(value)}", "keep the type of each variable"
+        )
 
 
-def with_parts(value: Value, new: Mapping[Place, Value], place: Place = ()) -> Value:
+def with_parts(value: Value, new: Mapping[PartPath, Value], path: PartPath = ()) -> Value:
     """Return the value with the parts at some paths replaced."""
-    if place in new or not _has_parts(value):
-        return new.get(place, value)
-    return Row(value.kind, tuple(with_parts(item, new, (*place, i)) for i, item in enumerate(value.items)))
+    if path in new or not _has_parts(value):
+        return new.get(path, value)
+    return SymTuple(value.kind, tuple(with_parts(item, new, (*path, i)) for i, item in enumerate(value.items)))
 
 
 def symbols_in(value: Value) -> frozenset[Symbol]:
@@ -64,45 +66,51 @@ def symbols_in(value: Value) -> frozenset[Symbol]:
     return frozenset().union(*(term.symbols for term in v.terms_of(value)))
 
 
-def recast(value: Value, model: Value) -> Value:
+def recast(value: Value, prototype: Value) -> Value:
     """Convert the value to the classes of `prototype`, such as a tuple of tuples to a list of lists."""
-    if v.is_vector(value) and v.is_vector(model):
-        return v.vector(model.kind, lambda p: recast(value.at(p), model.at(p)))
-    if not isinstance(value, Many) or not isinstance(model, Many):
+    if v.is_vector(value) and v.is_vector(prototype):
+        return v.vector(prototype.kind, lambda p: recast(value.at(p), prototype.at(p)))
+    if not isinstance(value, SymCollection) or not isinstance(prototype, SymCollection):
         return value
-    ordered, distinct = value.ordered and model.ordered, value.distinct or value.kind not in v.SETS
+    ordered, distinct = value.ordered and prototype.ordered, value.distinct or value.kind not in v.SETS
     found = tuple(b if ordered else b._replace(ahead=None) for b in value.branches)
-    return Many(model.kind, found, distinct=distinct and len(found) == 1, ordered=ordered, ascending=model.ascending)
+    return SymCollection(
+        prototype.kind, found, distinct=distinct and len(found) == 1, ordered=ordered, ascending=prototype.ascending
+    )
 
 
-def shape_of(value: Value) -> shapes.Shape:
+def variable_shape(value: Value) -> shapes.Shape:
     """Return the shape of a loop variable. A sequence counts as a queue, or as a set if its order is unknown."""
-    if v.is_a(value, tuple, list) and isinstance(value, Many) and not value.vector:
+    if v.is_a(value, tuple, list) and isinstance(value, SymCollection) and not value.vector:
         value = replace(value, kind=tuple if value.ordered else set, ascending=False)
-    return shapes.shape_of(value)
+    return shapes.infer_shape(value)
 
 
-def arbitrary(model: Value, name: str, shape: shapes.Shape | None = None) -> Value:
+def arbitrary_like(prototype: Value, name: str, shape: shapes.Shape | None = None) -> Value:
     """Return an arbitrary value like `prototype`, or of a wider `shape`, without duplicates. Raises Unsupported."""
-    return recast(shapes.generic(shape or shape_of(model), name), model)
+    return recast(shapes.arbitrary_value(shape or variable_shape(prototype), name), prototype)
 
 
-def has_type_of(value: Value, model: Value) -> bool:
+def has_type_of(value: Value, prototype: Value) -> bool:
     """Return whether code that was executed for `prototype` is correct for the value too."""
-    if v.is_vector(model):
-        return v.is_vector(value) and value.kind is model.kind and has_type_of(value.at(t.FIRST), model.at(t.FIRST))
-    if isinstance(model, Many):
-        fits = isinstance(value, Many) and value.kind is model.kind
-        return fits and value.ordered >= model.ordered and value.ascending >= model.ascending
-    return not isinstance(model, t.Term) or (isinstance(value, t.Term) and value.sort == model.sort)
+    if v.is_vector(prototype):
+        return (
+            v.is_vector(value)
+            and value.kind is prototype.kind
+            and has_type_of(value.at(t.FIRST_PROCESS), prototype.at(t.FIRST_PROCESS))
+        )
+    if isinstance(prototype, SymCollection):
+        fits = isinstance(value, SymCollection) and value.kind is prototype.kind
+        return fits and value.ordered >= prototype.ordered and value.ascending >= prototype.ascending
+    return not isinstance(prototype, t.Term) or (isinstance(value, t.Term) and value.sort == prototype.sort)
 
 
-def keyed_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes.Shape:
+def key_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes.Shape:
     """Make a Message and processes the whole key of an entry, so that an iteration may change its other scalars."""
     if isinstance(shape, shapes.Entries) and shape.item and not beside_message and _has_message(shape.item):
-        return replace(shape, item=keyed_by_messages(shape.item, True))
+        return replace(shape, item=key_by_messages(shape.item, True))
     if isinstance(shape, shapes.Fields) and shape.kind is not Message:
-        return replace(shape, parts=tuple(keyed_by_messages(part, beside_message) for part in shape.parts))
+        return replace(shape, parts=tuple(key_by_messages(part, beside_message) for part in shape.parts))
     is_field = beside_message and isinstance(shape, shapes.Scalar) and shape.sort in (t.INT, t.BOOL)
     return replace(shape, is_key=False) if is_field and isinstance(shape, shapes.Scalar) else shape
 
@@ -111,56 +119,60 @@ def _has_message(shape: shapes.Shape) -> bool:
     return isinstance(shape, shapes.Fields) and (shape.kind is Message or any(map(_has_message, shape.parts)))
 
 
-def marked(branch: Branch, name: str) -> Branch:
+def repeat_with_marker(branch: Branch, name: str) -> Branch:
     """Repeat each item of the branch any number of times. The function `name` traces their use in later code."""
     bound = (t.fresh(t.INT), *branch.bound)
     ahead = Symbol(f"{name}.ahead", tuple(x.sort for x in bound) * 2, t.BOOL)
     return Branch(bound, t.and_(Symbol(name, (t.INT,), t.BOOL)(bound[0]), branch.test), branch.item, ahead)
 
 
-def unknown_items(kind: type, name: str) -> Many:
+def opaque_sequence(kind: type, name: str) -> SymCollection:
     """Return a list or a tuple to which code may append, but whose items it cannot use."""
-    return Many(kind, (marked(Branch((), t.TRUE, UNKNOWN), name),), ordered=True)
+    return SymCollection(kind, (repeat_with_marker(Branch((), t.TRUE, OPAQUE_ITEM), name),), ordered=True)
 
 
-def kept_and_added(before: Many, after: Value) -> tuple[t.Term, list[Branch]]:
+def diff_sequence(before: SymCollection, after: Value) -> tuple[t.Term, list[Branch]]:
     """Compare a one-branch sequence with its later value; return the test of the kept items, and the appended ones.
 
     Raises Unsupported if the sequence has changed in another way.
     """
     (own,), kept, added = before.branches, list[t.Term](), list[Branch]()
-    error = Outside("the loop reorders or replaces the items of a list", "append to it, or leave items out")
+    error = Unsupported("the loop reorders or replaces the items of a list", "append to it, or leave items out")
     if not v.is_a(after, before.kind):
         raise error
     for branch in v.branches(after):
         if branch.ahead != own.ahead or len(branch.bound) != len(own.bound):
             added.append(branch)
             continue
-        test, item = v.substitute(v.pair(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
+        test, item = v.substitute(v.tuple_of(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
         earlier = t.or_(*(t.exists(own.bound, x) for x in kept), *(b.test for b in added))
-        is_same = item is own.item or (UNKNOWN not in (item, own.item) and valid(v.equal(item, own.item)))
-        if not is_same or confusable(item, own.item) or not valid(t.not_(t.and_(earlier, test))):
+        is_same = item is own.item or (OPAQUE_ITEM not in (item, own.item) and is_valid(v.equal(item, own.item)))
+        if not is_same or are_confusable(item, own.item) or not is_valid(t.not_(t.and_(earlier, test))):
             raise error
         kept.append(test)
     return t.or_(*kept), added
 
 
-def appended(before: Many, after: Value) -> list[Branch]:
+def appended_items(before: SymCollection, after: Value) -> list[Branch]:
     """Return the items that code has appended to an `opaque_sequence`. Raises Unsupported for any other change."""
     if not before.branches:
         return list(v.branches(after))
-    kept, added = kept_and_added(before, after)
-    if not valid(t.eq(kept, before.branches[0].test)):
-        raise Outside("the loop removes or reorders results of earlier turns", "only append to the list of results")
+    kept, added = diff_sequence(before, after)
+    if not is_valid(t.eq(kept, before.branches[0].test)):
+        raise Unsupported("the loop removes or reorders results of earlier turns", "only append to the list of results")
     return added
 
 
-def free_in(value: Value) -> list[t.Term]:
+def free_variables(value: Value) -> list[t.Term]:
     """Return the variables of a value that none of its collections binds."""
-    if isinstance(value, Many):
-        found = [x for b in value.branches for x in free_in(v.pair(b.test, b.item)) if x not in b.bound]
-    elif isinstance(value, Row | v.Maybe):
-        found = [x for part in (value.items if isinstance(value, Row) else vars(value).values()) for x in free_in(part)]
+    if isinstance(value, SymCollection):
+        found = [x for b in value.branches for x in free_variables(v.tuple_of(b.test, b.item)) if x not in b.bound]
+    elif isinstance(value, SymTuple | v.Maybe):
+        found = [
+            x
+            for part in (value.items if isinstance(value, SymTuple) else vars(value).values())
+            for x in free_variables(part)
+        ]
     else:
         found = [x for term in v.terms_of(value) for x in term.free]
     return list(dict.fromkeys(found))

@@ -11,14 +11,14 @@ from typing import Any, NamedTuple
 
 from ...calls import ModelCalls
 from ...errors import ConfigurationError, ModelError, PropertyError
-from ...loading.user_code import prints_to_stderr
-from ...properties import UserProperty, name_of
-from ...result import Schedule, Witness
-from ...trace import Trace, record
+from ...loading.user_code import redirect_stdout_to_stderr
+from ...properties import UserProperty, property_name
+from ...result import Counterexample, Schedule
+from ...trace import Trace, record_trace
 from .model_code import LineCoverage, ModelCode
 from .monitor import MAX_PAST, Violation, reads_past
 from .simulator import Simulator
-from .workloads import Workload, plan
+from .workloads import Workload, plan_workloads
 
 MAX_TRACE, MAX_SEMANTIC_TRACE = 300, 20
 """The maximum length of a recorded counterexample. A trace stores explicit causal pasts, which are expensive."""
@@ -73,17 +73,19 @@ class LongRuns:
     def record_trace(self, calls: ModelCalls) -> Trace | None:
         """Return the counterexample as a trace, or None if there is none or it exceeds the limits of traces."""
         if self.violation and len(self.schedule) <= (MAX_SEMANTIC_TRACE if calls.model.semantic else MAX_TRACE):
-            run, name = self.runs[-1], name_of(self.violation.item)
+            run, name = self.runs[-1], property_name(self.violation.item)
             with suppress(ConfigurationError):
                 bounds = replace(calls.bounds, processes=run.processes, sends=run.messages, sends_per_process=None)
-                witness, larger = Witness(self.schedule, str(self.violation)), ModelCalls(calls.loaded, bounds)
-                return record(larger, bounds, self.schedule, property=name, witness=witness, source="precede prove")
+                witness, larger = Counterexample(self.schedule, str(self.violation)), ModelCalls(calls.loaded, bounds)
+                return record_trace(
+                    larger, bounds, self.schedule, property=name, witness=witness, source="precede prove"
+                )
         return None
 
 
 def run_long(
     calls: ModelCalls, properties: Sequence[str | UserProperty], effort: float = 1,
-    tick: Callable[[str], None] = lambda text: None,
+    on_progress: Callable[[str], None] = lambda text: None,
 ) -> LongRuns:  # fmt: skip
     """Check provable properties in long runs, under the load and the channel of `calls`, up to the first violation.
 
@@ -93,14 +95,14 @@ def run_long(
     code = ModelCode([calls.model])
     functions = [item.function for item in properties if not isinstance(item, str)]
     constants, coverage = ModelCode([calls.model, *functions]).constants, LineCoverage(code.functions)
-    result = LongRuns(sampled=[name_of(item) for item in properties if reads_past(item)])
-    for workload in plan(constants):
-        with prints_to_stderr(), coverage.record():
-            _execute(workload._replace(seconds=workload.seconds * effort), calls, properties, tick, result)
+    result = LongRuns(sampled=[property_name(item) for item in properties if reads_past(item)])
+    for workload in plan_workloads(constants):
+        with redirect_stdout_to_stderr(), coverage.record():
+            _execute(workload._replace(seconds=workload.seconds * effort), calls, properties, on_progress, result)
         if result.violation:
             break
     result.constants_beyond = sorted(c for c in constants if all(c >= run.messages for run in result.runs))
-    result.never_ran = coverage.missing()
+    result.never_ran = coverage.missed_lines()
     return result
 
 
@@ -109,7 +111,7 @@ class _OverBudget(Exception):
 
 
 def _execute(
-    workload: Workload, calls: ModelCalls, properties: Sequence[str | UserProperty], tick: Callable[[str], None],
+    workload: Workload, calls: ModelCalls, properties: Sequence[str | UserProperty], on_progress: Callable[[str], None],
     result: LongRuns,
 ) -> None:  # fmt: skip
     """Execute one run, and add it to the result."""
@@ -120,7 +122,7 @@ def _execute(
         return RunSize(workload.name, workload.processes, messages, len(run.schedule), run.backlog, stopped)
 
     def poll() -> None:
-        tick(f"long run, {workload.name}: {size()}")
+        on_progress(f"long run, {workload.name}: {size()}")
         if time.thread_time() - started > 3 * workload.seconds:
             raise _OverBudget
 

@@ -62,7 +62,9 @@ class ModelCode:
             parts = (value.func, getattr(value, "args", ()), getattr(value, "keywords", ()))
         elif isinstance(value, FunctionType):
             parts = self._read_function(value)
-        elif _is_own(value.__name__ if isinstance(value, ModuleType) else getattr(value, "__module__", "builtins")):
+        elif _is_user_module(
+            value.__name__ if isinstance(value, ModuleType) else getattr(value, "__module__", "builtins")
+        ):
             self._owners.append(value)
             parts = (type(value), *map(getattr(value, "__dict__", {}).get, ("__wrapped__", "_field_defaults")))
         for part in parts:
@@ -76,7 +78,7 @@ class ModelCode:
             yield from found if name in self._inherited else found[:1]
 
     def _read_function(self, function: FunctionType) -> Iterator[object]:
-        if _is_own(function.__module__):
+        if _is_user_module(function.__module__):
             yield from (function.__defaults__, function.__kwdefaults__)
             for cell in function.__closure__ or ():
                 with suppress(ValueError):
@@ -103,7 +105,7 @@ class ModelCode:
             previous = value
 
 
-def _is_own(module: str | None) -> bool:
+def _is_user_module(module: str | None) -> bool:
     name = module or "builtins"
     is_precede = name.startswith("precede.checker") or name == "precede.models.interface"
     return name.partition(".")[0] not in sys.stdlib_module_names and not is_precede
@@ -135,7 +137,7 @@ class LineCoverage:
         with trace_with(self.on_call if self._missing else None):
             yield
 
-    def missing(self) -> dict[str, list[int]]:
+    def missed_lines(self) -> dict[str, list[int]]:
         """Return the sorted numbers of the lines that never ran, by file."""
         files = defaultdict[str, set[int]](set)
         for key, lines in self._missing.items():

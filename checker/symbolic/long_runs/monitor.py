@@ -10,7 +10,7 @@ from typing import Any
 from precede.models import Message, Packet, Step
 
 from ...errors import ModelError
-from ...event_text import name
+from ...event_text import format_message_id
 from ...history import LocalEvent, Past, Sent, required_on_copy
 from ...properties import UserProperty
 from .model_code import trace_with
@@ -57,7 +57,7 @@ class Monitor:
     ) -> None:
         self._model, self._call = model, call
         self._names = {item for item in properties if isinstance(item, str)}
-        self._always = [item for item in properties if not isinstance(item, str) and not reads_past(item)]
+        self._checked_every_step = [item for item in properties if not isinstance(item, str) and not reads_past(item)]
         self._sampled = list(filter(reads_past, properties))
         self._next_sample = 0.0
         self.messages: list[Message] = []
@@ -104,25 +104,29 @@ class Monitor:
 
     def on_arrival(self, packet: Packet) -> None:
         """Record that a process accepted a packet."""
-        if packet.to in self._record(packet.message).lacking:
+        if packet.to in self._get_record(packet.message).lacking:
             self._held[packet.to].add(packet.message)
 
     def on_refusal(self, packet: Packet) -> None:
         """Check that causal order justifies the wait of a packet."""
-        if "NoNeedlessDelay" in self._names and self._is_due(packet.message, packet.to):
-            raise Violation("NoNeedlessDelay", f"{name(packet.message[:2])} waits needlessly at process {packet.to}")
+        if "NoNeedlessDelay" in self._names and self._is_deliverable(packet.message, packet.to):
+            raise Violation(
+                "NoNeedlessDelay", f"{format_message_id(packet.message[:2])} waits needlessly at process {packet.to}"
+            )
 
     def check_held(self, p: int, internal: Callable[[int], Sequence[Step]]) -> None:
         """Check that an `internal` step can deliver each buffered message that causal order allows to deliver."""
-        if "NoNeedlessDelay" in self._names and (due := {m for m in self._held[p] if self._is_due(m, p)}):
+        if "NoNeedlessDelay" in self._names and (due := {m for m in self._held[p] if self._is_deliverable(m, p)}):
             for message in sorted(due.difference(*(step.delivered for step in internal(p)))):
-                raise Violation("NoNeedlessDelay", f"process {p} holds {name(message[:2])} back needlessly")
+                raise Violation(
+                    "NoNeedlessDelay", f"process {p} holds {format_message_id(message[:2])} back needlessly"
+                )
 
     def on_step(self, p: int, step: Step) -> None:
         """Check the deliveries, the new state and the packets of a step."""
         for message in step.delivered:
             self._deliver(p, message, step)
-        for item in self._always:
+        for item in self._checked_every_step:
             self._check(item, p, step)
         if self._sampled and time.thread_time() >= self._next_sample:
             self.check_pasts(p, step)
@@ -139,17 +143,20 @@ class Monitor:
         """Check Delivery in a state in which only sends are possible."""
         for p, mask in self.undelivered.items():
             if mask and "Delivery" in self._names:
-                raise Violation("Delivery", f"process {p} never delivers {self._oldest(mask)}")
+                raise Violation("Delivery", f"process {p} never delivers {self._format_oldest(mask)}")
 
     def _deliver(self, p: int, message: Message, step: Step) -> None:
-        record = self._record(message)
+        record = self._get_record(message)
         if p not in message.dests:
-            raise ModelError(f"process {p} delivers {name(message[:2])}, which is not addressed to it")
+            raise ModelError(f"process {p} delivers {format_message_id(message[:2])}, which is not addressed to it")
         if p not in record.lacking:
             if "Integrity" in self._names:
-                raise Violation("Integrity", f"process {p} delivers {name(message[:2])} twice")
+                raise Violation("Integrity", f"process {p} delivers {format_message_id(message[:2])} twice")
         elif "CausalOrder" in self._names and (missing := record.predecessors & self.undelivered[p]):
-            raise Violation("CausalOrder", f"process {p} delivers {name(message[:2])} before {self._oldest(missing)}")
+            raise Violation(
+                "CausalOrder",
+                f"process {p} delivers {format_message_id(message[:2])} before {self._format_oldest(missing)}",
+            )
         self._add_event(p, step, record.predecessors | 1 << record.index)
         self.undelivered[p] &= ~(1 << record.index)
         self._held[p].discard(message)
@@ -160,33 +167,37 @@ class Monitor:
             self._pasts[p] = self._pasts[p].after_delivery(record.sent, p, step.depends_on)
 
     def _check(self, item: str | UserProperty, p: int, step: Step) -> None:
-        copies = [(one, self._record(one.message).sent) for one in step.packets if isinstance(one, Packet)]
+        copies = [(one, self._get_record(one.message).sent) for one in step.packets if isinstance(one, Packet)]
         if isinstance(item, str):
             if frozenset(self._call("state_facts", step.state)) != self._pasts[p].required():
                 raise Violation(item, f"the facts of process {p} are not the required ones")
             for packet, sent in copies:
                 if sent and frozenset(self._call("packet_facts", packet)) != required_on_copy(sent, packet.to):
-                    raise Violation(item, f"the facts on {name(sent.id)} to {packet.to} are not the required ones")
+                    raise Violation(
+                        item, f"the facts on {format_message_id(sent.id)} to {packet.to} are not the required ones"
+                    )
         elif item.kind == "state":
             if not self._holds(item, process=p, state=step.state, past=self._pasts[p]):
                 raise Violation(item, f"{item.name} is false at process {p}")
         else:
             for packet, sent in copies:
                 if not self._holds(item, packet=packet, past=sent and sent.past):
-                    raise Violation(item, f"{item.name} is false of {name(packet.message[:2])} to {packet.to}")
+                    raise Violation(
+                        item, f"{item.name} is false of {format_message_id(packet.message[:2])} to {packet.to}"
+                    )
 
     def _holds(self, item: UserProperty, **values: Any) -> bool:
         values["model"] = self._model
         return item.judge(**{key: values[key] for key in item.needs})
 
-    def _is_due(self, message: Message, p: int) -> bool:
-        record = self._record(message)
+    def _is_deliverable(self, message: Message, p: int) -> bool:
+        record = self._get_record(message)
         return p in record.lacking and not record.predecessors & self.undelivered[p]
 
-    def _record(self, message: Message) -> _Record:
+    def _get_record(self, message: Message) -> _Record:
         if not isinstance(message, Message) or message not in self._records:
             raise ModelError(f"the model delivers or transmits {message!r}, which was never sent")
         return self._records[message]
 
-    def _oldest(self, mask: int) -> str:
-        return name(self.messages[(mask & -mask).bit_length() - 1][:2])
+    def _format_oldest(self, mask: int) -> str:
+        return format_message_id(self.messages[(mask & -mask).bit_length() - 1][:2])

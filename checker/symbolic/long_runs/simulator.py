@@ -15,7 +15,7 @@ from precede.models import Message, Model, Packet, Signal, Step
 
 from ...calls import ModelCalls
 from ...errors import ModelError
-from ...loading.user_code import one_line, raise_if_stop
+from ...loading.user_code import format_exception, raise_if_stop
 from ...properties import UserProperty
 from ...result import Event, InternalEvent, ReceiveEvent, SendEvent
 from .monitor import Monitor
@@ -36,7 +36,12 @@ class Simulator:
     def __init__(
         self, calls: ModelCalls, processes: int, properties: Sequence[str | UserProperty], poll: Callable[[], None]
     ) -> None:
-        self.model, self.load, self._rule, self._poll = calls.model, calls.bounds.dests, calls.channel_rule, poll
+        self.model, self.load, self._channel_rule, self._poll = (
+            calls.model,
+            calls.bounds.dests,
+            calls.channel_rule,
+            poll,
+        )
         self.processes, self.random = range(1, processes + 1), Random(processes)
         self.monitor = Monitor(self.model, self._call, self.processes, properties)
         self.schedule: list[Event] = []
@@ -110,11 +115,11 @@ class Simulator:
 
     def _try_send(self, message: Message) -> bool:
         p = message.sender
-        if not (steps := self._steps("send", self._states[p], message)):
+        if not (steps := self._call_for_steps("send", self._states[p], message)):
             return False
         alternative = self._choose(steps)
         step = steps[alternative]
-        receipts = self._meet(p, step) if self._rule == "rendezvous" else []
+        receipts = self._rendezvous(p, step) if self._channel_rule == "rendezvous" else []
         if receipts is None:
             return False
         self._sent[p] += 1
@@ -126,12 +131,12 @@ class Simulator:
             self._apply(packet.to, receipt)
         return True
 
-    def _meet(self, p: int, step: Step) -> list[tuple[Packet, Step]] | None:
+    def _rendezvous(self, p: int, step: Step) -> list[tuple[Packet, Step]] | None:
         """Return the receipts that a rendezvous joins to a send, or None if a receiver refuses."""
         states, receipts = self._states | {p: step.state}, []
         for packet in sorted(step.packets, key=lambda packet: packet.to):
             if isinstance(packet, Packet):
-                if not (steps := self._steps("receive", states[packet.to], packet)):
+                if not (steps := self._call_for_steps("receive", states[packet.to], packet)):
                     return None
                 states[packet.to] = steps[0].state
                 receipts.append((packet, steps[0]))
@@ -143,7 +148,7 @@ class Simulator:
         senders = [q for q, queue in inbox.items() if len(queue) > refused.get(q, 0) and (q, p) not in delayed]
         if len(senders) > 1:
             self.random.shuffle(senders)
-        if p in self.reversing and not self._rule.startswith("fifo"):
+        if p in self.reversing and not self._channel_rule.startswith("fifo"):
             for q in senders:
                 # Offering the whole backlog after every delivery would take quadratic time.
                 size = len(inbox[q])
@@ -154,7 +159,7 @@ class Simulator:
         for q in senders:
             if self._offer(q, p, 0):
                 return True
-        for q in senders if self._rule != "fifo-delivery" else ():
+        for q in senders if self._channel_rule != "fifo-delivery" else ():
             if any(self._offer(q, p, index) for index in range(refused.get(q, 1), len(inbox[q]))):
                 return True
             refused[q] = len(inbox[q])
@@ -163,7 +168,7 @@ class Simulator:
     def _offer(self, q: int, p: int, index: int) -> bool:
         packet = self._inboxes[p][q][index]
         copy = packet if isinstance(packet, Packet) else None
-        if not (steps := self._steps("receive" if copy else "signal", self._states[p], packet)):
+        if not (steps := self._call_for_steps("receive" if copy else "signal", self._states[p], packet)):
             if copy:
                 self.monitor.on_refusal(copy)
             return False
@@ -177,7 +182,7 @@ class Simulator:
         return True
 
     def _internal_steps(self, p: int) -> Sequence[Step]:
-        return self._steps("internal", self._states[p]) if self._has_internal else ()
+        return self._call_for_steps("internal", self._states[p]) if self._has_internal else ()
 
     def _take_internal(self, p: int) -> bool:
         if not (steps := self._internal_steps(p)):
@@ -204,10 +209,10 @@ class Simulator:
             queue.append(packet)
             self.backlog = max(self.backlog, len(queue))
         self.monitor.on_step(p, step)
-        if self._rule != "rendezvous":
+        if self._channel_rule != "rendezvous":
             self.monitor.check_held(p, self._internal_steps)
 
-    def _steps(self, method: str, *arguments: Any) -> Sequence[Step]:
+    def _call_for_steps(self, method: str, *arguments: Any) -> Sequence[Step]:
         self._calls += 1
         if self._calls % 16 == 0:
             self._poll()
@@ -235,4 +240,4 @@ class Simulator:
         frames = traceback.extract_tb(error.__traceback__)
         frame = [one for one in frames if one.filename == frames[:2][-1].filename][-1]
         where = f"{frame.filename}, line {frame.lineno}"
-        return ModelError(f"{type(self.model).__name__}.{method} raised {one_line(error)} ({where})")
+        return ModelError(f"{type(self.model).__name__}.{method} raised {format_exception(error)} ({where})")

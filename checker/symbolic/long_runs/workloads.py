@@ -25,7 +25,7 @@ class Workload(NamedTuple):
     seconds: float = 0.6
 
 
-def plan(constants: Collection[int]) -> list[Workload]:
+def plan_workloads(constants: Collection[int]) -> list[Workload]:
     """Return the workloads for a model with these integer constants."""
     backlog, stream = (max((c for c in constants if c <= top), default=0) + MARGIN for top in (MAX_BACKLOG, MAX_STREAM))
     workloads = [

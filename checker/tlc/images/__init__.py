@@ -3,13 +3,13 @@ code."""
 
 from __future__ import annotations
 
-from ..shape import Shape
-from .baselines import SHAPES as BASELINES
-from .cases import SHAPES as CASES
-from .papers import SHAPES as PAPERS
-from .variants import SHAPES as VARIANTS
+from ..shape import StateMapping
+from .baselines import STATE_MAPPINGS as BASELINES
+from .cases import STATE_MAPPINGS as CASES
+from .papers import STATE_MAPPINGS as PAPERS
+from .variants import STATE_MAPPINGS as VARIANTS
 
-SHAPES: dict[str, Shape] = {**PAPERS, **VARIANTS, **CASES, **BASELINES}
+STATE_MAPPINGS: dict[str, StateMapping] = {**PAPERS, **VARIANTS, **CASES, **BASELINES}
 """The state mapping of each model; a model that is not listed uses the default mapping."""
 
-__all__ = ["SHAPES"]
+__all__ = ["STATE_MAPPINGS"]

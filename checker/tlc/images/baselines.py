@@ -4,47 +4,47 @@ from __future__ import annotations
 
 from typing import Any
 
-from ..shape import Image, Shape, value_of
+from ..shape import StateMapping, TlaState, map_value
 from ..values import Value, function, record
 
 
-def _vectors(pairs: Any, processes: int = 0) -> Value:
+def _map_ses_vectors(pairs: Any, processes: int = 0) -> Value:
     """Map the pairs of SES's V to a function from destinations to vectors."""
     return function(pairs)
 
 
-def _ses_variables(state: Any) -> Image:
-    return {"T": state.T, "V": _vectors(state.V)}
+def _map_ses_state(state: Any) -> TlaState:
+    return {"T": state.T, "V": _map_ses_vectors(state.V)}
 
 
-def _ses_control(control: Any, processes: int) -> Value:
-    return record(tm=control.tm, V=_vectors(control.V))
+def _map_ses_control(control: Any, processes: int) -> Value:
+    return record(tm=control.tm, V=_map_ses_vectors(control.V))
 
 
-def _clocks(V: Any, processes: int = 0) -> Value:
+def _map_group_clocks(V: Any, processes: int = 0) -> Value:
     """Map to V[g][x] for each group g and each member x of g; the model's vectors cover all processes."""
     return function((g, function((x, V_g[x - 1]) for x in g)) for g, V_g in V)
 
 
-def _kimkim_variables(state: Any) -> Image:
+def _map_kimkim_state(state: Any) -> TlaState:
     graph = frozenset(record(id=id, DP=DP) for id, DP in state.graph)
     return {"V": state.V, "DP": state.DP, "graph": graph}
 
 
-def _psync_variables(state: Any) -> Image:
+def _map_psync_state(state: Any) -> TlaState:
     """Map Psync's graph G to its messages, each with those that it names; omit the participant count."""
-    return {"G": frozenset(record(msg=value_of(message), named=value_of(named)) for message, named in state.G)}
+    return {"G": frozenset(record(msg=map_value(message), named=map_value(named)) for message, named in state.G)}
 
 
-def _history(past: Any, processes: int = 0) -> Value:
-    sent = frozenset(record(msg=value_of(message), before=before) for message, before in past.sent)
+def _map_oracle_past(past: Any, processes: int = 0) -> Value:
+    sent = frozenset(record(msg=map_value(message), before=before) for message, before in past.sent)
     return record(sent=sent, delivered=past.delivered)
 
 
-SHAPES: dict[str, Shape] = {
-    "ses": Shape(_ses_variables, _ses_control),
-    "bss-groups": Shape(lambda state: {"V": _clocks(state.V)}, _clocks),
-    "kimkim": Shape(_kimkim_variables),
-    "psync": Shape(_psync_variables),
-    "oracle": Shape(lambda state: {"History": _history(state.past)}, _history),
+STATE_MAPPINGS: dict[str, StateMapping] = {
+    "ses": StateMapping(_map_ses_state, _map_ses_control),
+    "bss-groups": StateMapping(lambda state: {"V": _map_group_clocks(state.V)}, _map_group_clocks),
+    "kimkim": StateMapping(_map_kimkim_state),
+    "psync": StateMapping(_map_psync_state),
+    "oracle": StateMapping(lambda state: {"History": _map_oracle_past(state.past)}, _map_oracle_past),
 }

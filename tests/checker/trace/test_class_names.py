@@ -12,10 +12,10 @@ import pytest
 
 from precede.checker.calls import ModelCalls
 from precede.checker.cli import run
-from precede.checker.page.executing import Execution, execute
-from precede.checker.trace import read_trace, record, write_trace
-from precede.checker.trace.replay import reload, replay
-from precede.checker.trace.values import differences, encode, find_ambiguous_classes, same, show
+from precede.checker.page.executing import Replay, replay_trace
+from precede.checker.trace import read_trace, record_trace, write_trace
+from precede.checker.trace.replay import load_trace_model, replay
+from precede.checker.trace.values import diff_values, encode, find_ambiguous_classes, format_value, is_same_value
 from precede.models import Message
 
 CASES = Path(__file__).parents[2] / "cases" / "check" / "equal_values.py"
@@ -41,8 +41,8 @@ Ping, Pong = make_dataclass("Ping", [], frozen=True), make_dataclass("Pong", [],
 def test_a_change_of_class_is_visible(before, after, change):
     classes = find_ambiguous_classes([(before,), (after,)])
     old, new = (json.loads(json.dumps(encode((value,), classes=classes))) for value in (before, after))
-    assert differences(old, new) == [("state[1]", change)]
-    assert not same(old, new) and show(old) != show(new)
+    assert diff_values(old, new) == [("state[1]", change)]
+    assert not is_same_value(old, new) and format_value(old) != format_value(new)
 
 
 def test_classes_that_look_different_are_not_named():
@@ -57,11 +57,13 @@ def test_a_trace_stores_shows_and_replays_the_names(tmp_path, capsys):
     assert capsys.readouterr().out.count("class = Nack, number = 1") == 2
     trace = read_trace(file)
     assert trace.stored_classes() == {"Ack", "Nack"}
-    assert replay(trace, model).same and isinstance(execute(trace, model), Execution)
+    assert replay(trace, model).same and isinstance(replay_trace(trace, model), Replay)
 
     file.write_text(file.read_text().replace('"Ack"', '"Nack"'))
     assert not replay(read_trace(file), model).same
 
-    calls = ModelCalls(reload(trace, model), trace.bounds)
-    write_trace(record(calls, trace.bounds, trace.schedule, classes=frozenset()), file)  # as the releases wrote it
+    calls = ModelCalls(load_trace_model(trace, model), trace.bounds)
+    write_trace(
+        record_trace(calls, trace.bounds, trace.schedule, classes=frozenset()), file
+    )  # as the releases wrote it
     assert '"class"' not in file.read_text() and replay(read_trace(file), model).same

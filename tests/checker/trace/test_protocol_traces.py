@@ -14,7 +14,7 @@ from precede.checker.errors import ConfigurationError, EnvironmentProblem, Model
 from precede.checker.formats import TRACE
 from precede.checker.result import FaultEvent, InternalEvent, JointEvent, ReceiveEvent
 from precede.checker.trace import read_trace, write_trace
-from precede.checker.trace.file import as_text
+from precede.checker.trace.file import serialize_trace
 from precede.checker.trace.replay import replay
 from toy_models import random_trace, send, trace_of
 
@@ -34,7 +34,7 @@ SYSTEMS = [
 
 
 @pytest.mark.parametrize(("model", "bounds"), SYSTEMS, ids=lambda v: type(v).__name__)
-def test_a_trace_survives_its_file_and_replays_the_same(tmp_path, model, bounds):
+def test_a_trace_round_trips_and_replays_the_same(tmp_path, model, bounds):
     kinds = set()
     for seed in range(6):
         trace = random_trace(model, seed, **{"sends": 4, **bounds})
@@ -47,9 +47,9 @@ def test_a_trace_survives_its_file_and_replays_the_same(tmp_path, model, bounds)
     assert kinds >= {kind for kind, name in zip(("duplicate", "lose", "crash"), FAULTY, strict=False) if name in bounds}
 
 
-def test_a_step_says_what_was_transmitted_received_held_and_who_took_part():
+def test_a_step_records_its_packets_deliveries_and_participants():
     trace = trace_of(toys.Ack(), send(1, 2), ReceiveEvent(2, (1, 1), 0, 1, 0), ReceiveEvent(1, None, 0, 2, 0))
-    _, delivery, signal = json.loads(as_text(trace))["steps"]
+    _, delivery, signal = json.loads(serialize_trace(trace))["steps"]
     assert delivery["label"] == "receive 1.1 at 2" and delivery["delivered"] == [{"message": "1.1", "at": 2}]
     assert delivery["packets"] == [
         {
@@ -65,7 +65,7 @@ def test_a_step_says_what_was_transmitted_received_held_and_who_took_part():
     ]
     assert signal["label"] == "receive signal from 2 at 1" and signal["message"] is None
     assert (signal["packet"], signal["sender"], signal["place"]) == (2, 2, 0)
-    meeting = json.loads(as_text(trace_of(toys.Meeting(), send(1, 2, 3))))
+    meeting = json.loads(serialize_trace(trace_of(toys.Meeting(), send(1, 2, 3))))
     (step,) = meeting["steps"]
     assert [new["process"] for new in step["states"]] == [1, 2, 3] and meeting["settings"] == {"most": 2}
     assert [(p["sender"], p["to"], p["met"]) for p in step["packets"]] == [
@@ -75,7 +75,7 @@ def test_a_step_says_what_was_transmitted_received_held_and_who_took_part():
     assert set(step) == {path for path in fields if path.isidentifier()}
     assert {f"packets[].{name}" for name in step["packets"][0]} == {path for path in fields if "packets[]" in path}
     faults = trace_of(toys.Counting(), send(1, 2), FaultEvent("duplicate", 2, 1, 0), FaultEvent("crash", 2), **FAULTY)
-    _, duplicate, crash = json.loads(as_text(faults))["steps"]
+    _, duplicate, crash = json.loads(serialize_trace(faults))["steps"]
     assert (duplicate["label"], duplicate["packet"], duplicate["packets"][0]["number"]) == ("duplicate 1.1 to 2", 1, 2)
     assert crash["states"] == [{"process": 2, "state": None, "down": True}]
 
@@ -85,19 +85,19 @@ def test_a_trace_of_version_1_is_still_read_and_replays_the_same(name):
     trace = read_trace(VERSION_1 / f"{name}.json")
     result = replay(trace)
     assert result.exit_code == 0 and result.violation == ("none recorded" if name == "wait" else "there")
-    assert json.loads(as_text(trace))["version"] == 2
+    assert json.loads(serialize_trace(trace))["version"] == 2
     if name == "wait":
         assert trace.steps[3].waiting == ((3, (2, 1), 3),)
         assert [step.taken for step in trace.steps] == [None, None, 2, None, 1, 3]
 
 
 @pytest.mark.parametrize("file", sorted((Path(__file__).parent / "version2").glob("*.json")), ids=lambda f: f.stem)
-def test_a_trace_of_version_2_as_precede_0_1_wrote_it_is_read_whole_and_replays_the_same(file):
+def test_a_trace_written_by_precede_0_1_round_trips_and_replays(file):
     """What is written again is the same but for what was added since: a digest of the model, and at which step a run
     that goes on is violated."""
     found = json.loads(file.read_text())
     trace = read_trace(file)
-    again = json.loads(as_text(trace))
+    again = json.loads(serialize_trace(trace))
     assert again.pop("digest") is None
     if again["violation"] is not None:
         assert again["violation"].pop("step") is None
@@ -121,7 +121,7 @@ def test_a_trace_of_version_2_as_precede_0_1_wrote_it_is_read_whole_and_replays_
         ),
     ],
 )
-def test_version_1_is_no_way_around_the_checks(tmp_path, number, field, value, reason):
+def test_version_1_traces_are_validated_too(tmp_path, number, field, value, reason):
     found = json.loads((VERSION_1 / "wait.json").read_text())
     found["steps"][number][field] = value
     (tmp_path / "bad.json").write_text(json.dumps(found))
@@ -130,7 +130,7 @@ def test_version_1_is_no_way_around_the_checks(tmp_path, number, field, value, r
     assert reason in str(error.value)
 
 
-STORY = (
+FAULTY_SCHEDULE = (
     send(1, 2),
     FaultEvent("duplicate", 2, 1, 0),
     FaultEvent("lose", 2, 1, 1),
@@ -163,7 +163,7 @@ STORY = (
     ],
 )  # fmt: skip
 def test_a_trace_whose_steps_do_not_fit_together_is_refused(tmp_path, number, changes, reason):
-    found = json.loads(as_text(trace_of(toys.Views(), *STORY, **FAULTY)))
+    found = json.loads(serialize_trace(trace_of(toys.Views(), *FAULTY_SCHEDULE, **FAULTY)))
     found["steps"][number - 1].update(changes)
     (tmp_path / "bad.json").write_text(json.dumps(found))
     with pytest.raises(EnvironmentProblem) as error:
@@ -225,7 +225,7 @@ class Picky(Model):
 """
 
 
-def test_settings_may_be_sets_of_processes_and_are_not_believed(tmp_path):
+def test_settings_may_be_sets_of_processes_and_are_validated(tmp_path):
     (tmp_path / "picky.py").write_text(PICKY)
     trace = replace(trace_of(toys.TokenRing()), settings={"zones": [{"set": [1, 3]}]})
     name = f"{tmp_path / 'picky.py'}:Picky"
@@ -234,7 +234,7 @@ def test_settings_may_be_sets_of_processes_and_are_not_believed(tmp_path):
         replay(replace(trace, settings={"zones": 3}), name)
 
 
-def test_a_step_whose_name_is_no_text_is_the_models_mistake():
+def test_a_step_name_that_is_not_a_string_is_a_model_error():
     class Nameless(toys.TokenRing):
         def internal(self, state):
             step = super().internal(state)

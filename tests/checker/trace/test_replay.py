@@ -10,12 +10,12 @@ import pytest
 
 from precede.checker.bounds import Bounds
 from precede.checker.errors import ModelError, PrecedeError, UsageError
-from precede.checker.result import ReceiveEvent, SendEvent, Witness
+from precede.checker.result import Counterexample, ReceiveEvent, SendEvent
 from precede.checker.run import Run
-from precede.checker.run.violations import broken_at_end
-from precede.checker.trace import Violation, read_trace, record, write_trace
+from precede.checker.run.violations import is_violated_in_state
+from precede.checker.trace import Violation, read_trace, record_trace, write_trace
 from precede.checker.trace.replay import replay
-from schedules import NO_ORDER, TRIANGLE, calls_of, own_model, random_trace, scripted, triangle_trace
+from schedules import NO_ORDER, TRIANGLE, calls_of, random_trace, start_scenario, triangle_trace, write_user_model
 
 BOUNDS = Bounds(3, 3)
 
@@ -29,31 +29,31 @@ def test_a_trace_from_its_file_replays_the_same(tmp_path, model, channel):
 
 
 def test_a_scripted_run_replays_the_same():
-    scenario, bounds, run = scripted("jang-already-replaced", "jang")
+    scenario, bounds, run = start_scenario("jang-already-replaced", "jang")
     schedule = []
     while events := run.enabled():
         run.apply(events[-1])
         schedule.append(events[-1])
-    assert replay(record(run.calls, bounds, tuple(schedule), scenario=scenario)).exit_code == 0
+    assert replay(record_trace(run.calls, bounds, tuple(schedule), scenario=scenario)).exit_code == 0
 
 
 REFUTATIONS = sorted((Path(__file__).parents[3] / "proofs" / "refutations").glob("*.json"))
 
 
 @pytest.mark.parametrize("file", REFUTATIONS, ids=lambda file: file.stem)
-def test_the_violation_of_a_committed_run_is_judged_again_claims_of_papers_too(file):
+def test_every_committed_refutation_replays_with_its_violation(file):
     assert replay(read_trace(file)).violation == "there"
 
 
 def test_a_trace_without_steps_says_that_only_the_start_was_compared():
-    result = replay(record(calls_of("rst", BOUNDS), BOUNDS, ()))
+    result = replay(record_trace(calls_of("rst", BOUNDS), BOUNDS, ()))
     assert result.explanation == "the same initial states; the trace has no steps, so nothing else was compared"
 
 
 def test_code_named_in_a_trace_is_not_run_unless_the_user_names_it(tmp_path):
     marker = tmp_path / "ran"
     trace = triangle_trace(tmp_path)
-    own_model(tmp_path, f"open({str(marker)!r}, 'w').close()\n{NO_ORDER}")
+    write_user_model(tmp_path, f"open({str(marker)!r}, 'w').close()\n{NO_ORDER}")
     with pytest.raises(UsageError, match="give --model"):
         replay(trace)
     assert not marker.exists()
@@ -78,7 +78,7 @@ def test_an_unknown_built_in_name_or_reading_is_refused():
 def test_another_model_is_told_apart_by_its_first_different_state(tmp_path):
     trace = triangle_trace(tmp_path)
     changed = NO_ORDER.replace("state.seen | {packet.message[:2]}", "state.seen | {packet.message[1:2]}")
-    result = replay(trace, own_model(tmp_path, changed))
+    result = replay(trace, write_user_model(tmp_path, changed))
     assert (result.same, result.step, result.exit_code) == (False, 3, 12)
     assert "seen: - (1,2)  + (2)" in result.difference
     assert result.violation == "there"
@@ -90,7 +90,7 @@ def test_a_model_that_now_waits_stops_the_replay_where_it_waits(tmp_path):
         "        return Step(Seen(",
         "        if packet.sender == 2:\n            return None\n        return Step(Seen(",
     )
-    result = replay(trace, own_model(tmp_path, waits))
+    result = replay(trace, write_user_model(tmp_path, waits))
     assert (result.step, result.violation, result.exit_code) == (4, "not judged", 12)
     assert "the waiting packets are 2.1 at 3, in the trace none" in result.difference
 
@@ -116,7 +116,7 @@ def test_a_wrong_packet_size_delivery_or_initial_state_in_the_trace_is_found():
         assert reason in result.difference and "\n" not in result.explanation
 
 
-def test_a_claimed_violation_that_is_not_there_is_said():
+def test_a_recorded_violation_that_does_not_occur_is_reported():
     trace = random_trace("rst", BOUNDS, 12)
     for property in ("CausalOrder", "Delivery", "NoNeedlessDelay"):
         result = replay(replace(trace, violation=Violation(property, "")))
@@ -125,60 +125,60 @@ def test_a_claimed_violation_that_is_not_there_is_said():
     assert (result.violation, result.exit_code) == ("not judged", 0)
 
 
-def ended(model: str, schedule, readings=(), bounds=BOUNDS) -> Run:
+def run_schedule(model: str, schedule, readings=(), bounds=BOUNDS) -> Run:
     run = Run(calls_of(model, bounds, readings), bounds)
     for event in schedule:
         run.apply(event)
     return run
 
 
-NEVER = NO_ORDER.replace(
+REFUSES_SECOND_MESSAGE = NO_ORDER.replace(
     "        return Step(Seen(",
     "        if packet.message.number == 2:\n            return None\n        return Step(Seen(",
 )
 
 
-def test_the_end_of_a_run_is_judged_by_every_property(tmp_path):
-    stuck = ended(
-        own_model(tmp_path, NEVER),
+def test_broken_at_end_evaluates_the_state_properties(tmp_path):
+    stuck = run_schedule(
+        write_user_model(tmp_path, REFUSES_SECOND_MESSAGE),
         (SendEvent(1, frozenset({2})), SendEvent(1, frozenset({3})), ReceiveEvent(2, (1, 1))),
     )
-    assert broken_at_end(stuck, "Delivery") and broken_at_end(stuck, "NoNeedlessDelay")
-    waiting = ended("rst", TRIANGLE)
-    assert waiting.waiting() and not broken_at_end(waiting, "Delivery")
-    assert not broken_at_end(waiting, "NoNeedlessDelay"), "2.1 waits for 1.1, as it must"
-    assert broken_at_end(waiting, "CausalOrder") is None
+    assert is_violated_in_state(stuck, "Delivery") and is_violated_in_state(stuck, "NoNeedlessDelay")
+    waiting = run_schedule("rst", TRIANGLE)
+    assert waiting.waiting() and not is_violated_in_state(waiting, "Delivery")
+    assert not is_violated_in_state(waiting, "NoNeedlessDelay"), "2.1 waits for 1.1, as it must"
+    assert is_violated_in_state(waiting, "CausalOrder") is None
 
 
 @pytest.mark.parametrize("model", ["ks", "jang"])
-def test_minimality_is_judged_on_states_and_packets(model):
-    run = ended(model, TRIANGLE)
-    assert broken_at_end(run, "Minimality") is False
+def test_minimality_is_checked_on_states_and_packets(model):
+    run = run_schedule(model, TRIANGLE)
+    assert is_violated_in_state(run, "Minimality") is False
     in_transit = {transit.copy: transit for transit in run.in_transit.values()}
     late, early = in_transit[((2, 1), 3)], in_transit[((1, 1), 3)]
     run.in_transit[late.number] = late._replace(packet=late.packet._replace(control=early.packet.control))
-    assert broken_at_end(run, "Minimality"), "the copy of 2.1 no longer says that 3 must get 1.1 first"
+    assert is_violated_in_state(run, "Minimality"), "the copy of 2.1 no longer says that 3 must get 1.1 first"
     run.in_transit[late.number] = late
     run.locals[2] = run.locals[2]._replace(state=run.calls.start(2))
-    assert broken_at_end(run, "Minimality"), "process 2 no longer knows that 1.1 is outstanding"
+    assert is_violated_in_state(run, "Minimality"), "process 2 no longer knows that 1.1 is outstanding"
 
 
-def test_a_violation_of_minimality_in_the_records_replays(tmp_path):
-    witness = Witness(TRIANGLE, "x")
-    trace = record(calls_of("ks", BOUNDS), BOUNDS, TRIANGLE, property="Minimality", witness=witness)
+def test_a_false_minimality_violation_is_not_confirmed(tmp_path):
+    witness = Counterexample(TRIANGLE, "x")
+    trace = record_trace(calls_of("ks", BOUNDS), BOUNDS, TRIANGLE, property="Minimality", witness=witness)
     assert replay(trace).violation == "gone"
 
 
-def test_a_model_that_fails_is_its_own_error(tmp_path):
+def test_an_exception_during_replay_is_a_model_error(tmp_path):
     trace = triangle_trace(tmp_path)
     broken = NO_ORDER.replace("        return Step(Seen(", "        return 1 / 0\n        return Step(Seen(")
     with pytest.raises(ModelError, match="ZeroDivisionError"):
-        replay(trace, own_model(tmp_path, broken))
+        replay(trace, write_user_model(tmp_path, broken))
 
 
 def test_a_replay_that_differs_says_whether_the_model_was_changed(tmp_path):
     trace = triangle_trace(tmp_path)
-    same = replay(trace, own_model(tmp_path, NO_ORDER))
+    same = replay(trace, write_user_model(tmp_path, NO_ORDER))
     assert same.same and "changed" not in same.explanation
-    other = replay(replace(trace, initial=("0",) * 3), own_model(tmp_path, NEVER))
+    other = replay(replace(trace, initial=("0",) * 3), write_user_model(tmp_path, REFUSES_SECOND_MESSAGE))
     assert not other.same and other.explanation.count("the model was changed since the run was recorded") == 1

@@ -14,8 +14,8 @@ from precede.checker.bounds import Bounds
 from precede.checker.errors import ConfigurationError, EnvironmentProblem, ModelError
 from precede.checker.result import ReceiveEvent, SendEvent
 from precede.checker.run import ImpossibleStep
-from precede.checker.trace import MOST_STEPS, read_trace, record, write_trace
-from schedules import TRIANGLE, calls_of, own_model, random_trace, scripted, triangle_trace
+from precede.checker.trace import MAX_STEPS, read_trace, record_trace, write_trace
+from schedules import TRIANGLE, calls_of, random_trace, start_scenario, triangle_trace, write_user_model
 
 
 @pytest.fixture
@@ -26,7 +26,7 @@ def good(tmp_path):
     return json.loads(path.read_text())
 
 
-def refused(tmp_path, content, reason):
+def assert_refused(tmp_path, content, reason):
     """`content` is refused with one clear line that names the file."""
     path = tmp_path / "bad.json"
     path.write_bytes(content if isinstance(content, bytes) else json.dumps(content).encode())
@@ -39,7 +39,7 @@ def refused(tmp_path, content, reason):
 
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
-def test_a_trace_survives_its_file(tmp_path, model, channel):
+def test_a_trace_round_trips_through_its_file(tmp_path, model, channel):
     trace = random_trace(model, Bounds(4, 6, channel=channel), 25)
     path = tmp_path / "t.json"
     write_trace(trace, path)
@@ -47,8 +47,8 @@ def test_a_trace_survives_its_file(tmp_path, model, channel):
 
 
 def test_a_trace_of_a_scenario_keeps_its_text(tmp_path):
-    scenario, bounds, run = scripted("triangle", "ks")
-    trace = record(run.calls, bounds, run.enabled(), scenario=scenario)
+    scenario, bounds, run = start_scenario("triangle", "ks")
+    trace = record_trace(run.calls, bounds, run.enabled(), scenario=scenario)
     write_trace(trace, tmp_path / "t.json")
     assert read_trace(tmp_path / "t.json").scenario == ("triangle", scenario.text)
 
@@ -70,7 +70,7 @@ def test_a_trace_holds_every_step_with_packets_waits_and_the_whole_new_state(tmp
 
 def test_sizes_and_waits_are_those_of_the_model():
     bounds = Bounds(3, 3)
-    trace = record(calls_of("rst", bounds), bounds, TRIANGLE)
+    trace = record_trace(calls_of("rst", bounds), bounds, TRIANGLE)
     (packet,) = trace.steps[3].packets
     assert (packet.units, packet.bytes) == (9, 36)
     assert trace.steps[3].waiting == ((3, (2, 1), 3),)
@@ -96,18 +96,18 @@ def test_the_same_run_gives_the_same_bytes_under_every_hash_seed(tmp_path):
 def test_a_schedule_that_is_no_run_is_not_recorded():
     bounds = Bounds(3, 3)
     with pytest.raises(ImpossibleStep, match=r"receive 1.1 at 2 is not possible"):
-        record(calls_of("rst", bounds), bounds, (ReceiveEvent(2, (1, 1)),))
+        record_trace(calls_of("rst", bounds), bounds, (ReceiveEvent(2, (1, 1)),))
     with pytest.raises(ConfigurationError, match="too long for a trace"):
-        record(calls_of("rst", bounds), bounds, (SendEvent(1, frozenset({2})),) * (MOST_STEPS + 1))
+        record_trace(calls_of("rst", bounds), bounds, (SendEvent(1, frozenset({2})),) * (MAX_STEPS + 1))
 
 
-def test_a_size_that_is_no_number_is_the_models_mistake(tmp_path):
+def test_a_size_that_is_not_a_number_is_a_model_error(tmp_path):
     from schedules import NO_ORDER
 
-    own = own_model(tmp_path, NO_ORDER + "\n    def control_units(self, packet):\n        return 'many'\n")
+    own = write_user_model(tmp_path, NO_ORDER + "\n    def control_units(self, packet):\n        return 'many'\n")
     bounds = Bounds(3, 3)
     with pytest.raises(ModelError, match="control_units returned 'many'"):
-        record(calls_of(own, bounds), bounds, TRIANGLE)
+        record_trace(calls_of(own, bounds), bounds, TRIANGLE)
 
 
 def test_a_full_disk_leaves_the_old_file_and_nothing_half_written(tmp_path, monkeypatch):
@@ -124,7 +124,7 @@ def test_a_full_disk_leaves_the_old_file_and_nothing_half_written(tmp_path, monk
     assert path.read_text() == "old" and [p.name for p in tmp_path.iterdir()] == ["t.json"]
 
 
-def test_a_device_that_is_full_is_one_line():
+def test_a_full_device_is_an_environment_error():
     with pytest.raises(EnvironmentProblem, match="No space left"):
         write_trace(random_trace("rst", Bounds(3, 3), 4), "/dev/full")
 
@@ -150,8 +150,8 @@ def test_a_device_that_is_full_is_one_line():
         (b'{"format": "precede-trace", "version": 1}', "bounds: missing"),
     ],
 )
-def test_what_is_no_trace_is_refused(tmp_path, content, reason):
-    refused(tmp_path, content, reason)
+def test_a_file_that_is_not_a_trace_is_refused(tmp_path, content, reason):
+    assert_refused(tmp_path, content, reason)
 
 
 def test_every_truncation_of_a_trace_is_refused(tmp_path):
@@ -159,10 +159,10 @@ def test_every_truncation_of_a_trace_is_refused(tmp_path):
     write_trace(triangle_trace(tmp_path), path)
     data = path.read_bytes()
     for length in range(0, len(data) - 2, 97):
-        refused(tmp_path, data[:length], "JSON ends or breaks")
+        assert_refused(tmp_path, data[:length], "JSON ends or breaks")
 
 
-def spoil(found, where, value):
+def set_at_path(found, where, value):
     *path, last = where
     for key in path:
         found = found[key]
@@ -238,24 +238,24 @@ RECEIVED_TWICE = {
         (("violation", "loop"), 5, "violation.loop: must be less than the number of steps"),
     ],
 )
-def test_a_wrong_value_is_named_with_its_place(tmp_path, good, where, value, reason):
-    spoil(good, where, value)
-    refused(tmp_path, good, reason)
+def test_an_invalid_value_is_reported_with_its_json_path(tmp_path, good, where, value, reason):
+    set_at_path(good, where, value)
+    assert_refused(tmp_path, good, reason)
 
 
 def test_a_state_that_is_too_deep_or_too_large_is_refused(tmp_path, good):
     deep = 0
     for _ in range(400):
         deep = [deep]
-    spoil(good, ("steps", 0, "states", 0, "state"), deep)
-    refused(tmp_path, good, "nested deeper")
-    spoil(good, ("steps", 0, "states", 0, "state"), [[0] * 1000] * 1001)
-    refused(tmp_path, good, "more than 1000000 parts")
+    set_at_path(good, ("steps", 0, "states", 0, "state"), deep)
+    assert_refused(tmp_path, good, "nested deeper")
+    set_at_path(good, ("steps", 0, "states", 0, "state"), [[0] * 1000] * 1001)
+    assert_refused(tmp_path, good, "more than 1000000 parts")
 
 
 def test_too_many_steps_and_a_huge_file_are_refused(tmp_path, good):
-    good["steps"] = [good["steps"][0]] * (MOST_STEPS + 1)
-    refused(tmp_path, good, f"steps: must be a list of at most {MOST_STEPS}")
+    good["steps"] = [good["steps"][0]] * (MAX_STEPS + 1)
+    assert_refused(tmp_path, good, f"steps: must be a list of at most {MAX_STEPS}")
     path = tmp_path / "huge.json"
     with path.open("wb") as file:
         file.truncate(65 * 2**20)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import pytest
 
 from precede.checker.errors import ModelError
-from precede.checker.trace.values import differences, encode, printable, same, show
+from precede.checker.trace.values import diff_values, encode, format_value, is_same_value, printable
 
 
 class Entry(NamedTuple):
@@ -45,7 +45,7 @@ class Colour(Enum):
 )
 def test_values_are_encoded_readably(value, encoded, shown):
     assert encode(value) == encoded
-    assert show(encoded) == shown
+    assert format_value(encoded) == shown
 
 
 def test_a_set_of_mixed_kinds_has_one_order():
@@ -53,7 +53,7 @@ def test_a_set_of_mixed_kinds_has_one_order():
     assert encode(frozenset(values)) == encode(frozenset(reversed(values)))
 
 
-def test_an_object_whose_text_cannot_be_made_is_its_type():
+def test_an_object_whose_repr_fails_is_shown_by_its_type():
     class Silent:
         def __repr__(self):
             raise ValueError
@@ -61,7 +61,7 @@ def test_an_object_whose_text_cannot_be_made_is_its_type():
     assert encode(Silent())["text"].endswith("Silent")
 
 
-def test_a_value_nested_without_end_is_the_models_mistake():
+def test_a_too_deeply_nested_value_is_a_model_error():
     value = ()
     for _ in range(200):
         value = (value,)
@@ -69,16 +69,18 @@ def test_a_value_nested_without_end_is_the_models_mistake():
         encode(value)
 
 
-def test_differences_name_the_field_the_element_and_what_came_and_went():
+def test_differences_name_the_field_and_the_added_and_removed_elements():
     before = {"SENT": [[0, 0], [0, 0]], "LOG": {"set": [[1, {"set": [2, 3]}]]}, "clock": 1}
     after = {"SENT": [[0, 1], [0, 0]], "LOG": {"set": [[1, {"set": [3]}]]}, "clock": 1}
-    assert differences(before, after) == [("SENT[1][2]", "0 -> 1"), ("LOG", "- (1,{2,3})  + (1,{3})")]
-    assert differences(before, before) == []
-    assert differences(3, 4) == [("state", "3 -> 4")]
+    assert diff_values(before, after) == [("SENT[1][2]", "0 -> 1"), ("LOG", "- (1,{2,3})  + (1,{3})")]
+    assert diff_values(before, before) == []
+    assert diff_values(3, 4) == [("state", "3 -> 4")]
 
 
 def test_one_and_true_are_different_values():
-    assert not same(1, True) and not same([0], [False]) and same([1, {"a": 2}], [1, {"a": 2}])
+    assert (
+        not is_same_value(1, True) and not is_same_value([0], [False]) and is_same_value([1, {"a": 2}], [1, {"a": 2}])
+    )
 
 
 def test_text_for_a_terminal_has_no_control_characters():

@@ -7,12 +7,12 @@ import re
 from contextlib import suppress
 from typing import Any
 
-from ..tables import short
+from ..tables import shorten
 
-LARGEST = 2**53
-MOST_ENTRIES = 4096
-LONGEST_CLOCK = 1_000_000
-CANDIDATE = re.compile(r"\{[^{}]++\}|map\[[^\[\]]++\]|[\[(<] *+\d++(?:[,; ]++\d++)++ *+[\])>]")
+MAX_COUNT = 2**53
+MAX_ENTRIES = 4096
+MAX_CLOCK_LENGTH = 1_000_000
+CLOCK_CANDIDATE = re.compile(r"\{[^{}]++\}|map\[[^\[\]]++\]|[\[(<] *+\d++(?:[,; ]++\d++)++ *+[\])>]")
 """Matches a part of a line that may be a clock."""
 _ENTRY = re.compile(
     r"""\s*+(?:"([^"]*+)"|'([^']*+)'|([^\s,;="']{1,200}))\s*+(?::|=>?|->)\s*+(\d{1,17}+)(?:[\s,;]++|$)"""
@@ -23,26 +23,26 @@ Clock = dict[str, int] | list[int]
 
 def parse_clock(text: str) -> Clock | str:
     """Parse `{"a": 1}`, `{'a': 1}`, `{a=1}`, `map[a:1]` or `[1, 0]`. Return the clock, or an error message."""
-    if len(text) > LONGEST_CLOCK:
-        return f"the clock has more than {LONGEST_CLOCK:,} characters"
-    found = _value(text.strip().replace('\\"', '"') if '{\\"' in text else text.strip())
+    if len(text) > MAX_CLOCK_LENGTH:
+        return f"the clock has more than {MAX_CLOCK_LENGTH:,} characters"
+    found = _parse_value(text.strip().replace('\\"', '"') if '{\\"' in text else text.strip())
     if not isinstance(found, dict | list):
-        return f"the clock is neither a map nor an array of whole numbers: {short(text)}"
-    if len(found) > MOST_ENTRIES:
-        return f"the clock has more than {MOST_ENTRIES} entries"
+        return f"the clock is neither a map nor an array of whole numbers: {shorten(text)}"
+    if len(found) > MAX_ENTRIES:
+        return f"the clock has more than {MAX_ENTRIES} entries"
     for name, count in found.items() if isinstance(found, dict) else enumerate(found):
-        if type(count) is not int or not 0 <= count <= LARGEST:
-            return f"the clock's entry for {short(str(name))} is not a whole number from 0 to 2^53"
+        if type(count) is not int or not 0 <= count <= MAX_COUNT:
+            return f"the clock's entry for {shorten(str(name))} is not a whole number from 0 to 2^53"
     return found
 
 
-def _value(text: str) -> Any:
+def _parse_value(text: str) -> Any:
     with suppress(ValueError, RecursionError):
         return json.loads(text)
     inner = text.removeprefix("map").strip("{}[]()<> ")
     if re.fullmatch(r"\d{1,17}+(?:[,; ]++\d{1,17}+)++", inner):
         return [int(count) for count in re.findall(r"\d+", inner)]
-    clock, place = {}, 0
-    while entry := _ENTRY.match(inner, place):
-        clock[entry[1] or entry[2] or entry[3] or ""], place = int(entry[4]), entry.end()
-    return clock if clock and place == len(inner) else None
+    clock, offset = {}, 0
+    while entry := _ENTRY.match(inner, offset):
+        clock[entry[1] or entry[2] or entry[3] or ""], offset = int(entry[4]), entry.end()
+    return clock if clock and offset == len(inner) else None

@@ -12,64 +12,66 @@ import pyarrow as pa
 from pyarrow import parquet
 
 from ....errors import EnvironmentProblem
-from ...places import Place, source_of
+from ...places import StoragePath, arrow_source
 from ..tables import EVENTS
-from .fields import Layout, Record
-from .records import normalised
+from .fields import FieldLayout, Record
+from .records import normalise_table
 
-MAGIC = b"PAR1"
-MOST_ROWS = 1_000_000
+PARQUET_MAGIC = b"PAR1"
+BATCH_ROWS = 1_000_000
 
 
 def is_parquet(path: Path) -> bool:
     """Return whether a file starts with Parquet's magic bytes."""
     with path.open("rb") as file:
-        return file.read(4) == MAGIC
+        return file.read(4) == PARQUET_MAGIC
 
 
 @contextmanager
-def _opened(path: Place) -> Iterator[parquet.ParquetFile]:
+def _open_parquet(path: StoragePath) -> Iterator[parquet.ParquetFile]:
     try:
-        file = pa.OSFile(bytes(path)) if isinstance(path, Path) else source_of(path)  # the name need not be UTF-8
+        file = pa.OSFile(bytes(path)) if isinstance(path, Path) else arrow_source(path)  # the name need not be UTF-8
         with file, parquet.ParquetFile(file) as source:
             yield source
     except (pa.ArrowException, OSError, ValueError, OverflowError) as error:
         raise EnvironmentProblem(f"{path}: not a Parquet file that can be read: {str(error).splitlines()[0]}") from None
 
 
-def first_records(path: Path, count: int) -> list[Record]:
+def read_first_records(path: Path, count: int) -> list[Record]:
     """Return the first `count` rows as records. Raises EnvironmentProblem."""
-    with _opened(path) as source:
+    with _open_parquet(path) as source:
         batch = next(source.iter_batches(count), None)
         maps = {column.name for column in source.schema_arrow if pa.types.is_map(column.type)}
         rows = [] if batch is None else batch.to_pylist()
-        return [{name: _value(value, name in maps) for name, value in row.items()} for row in rows]
+        return [{name: _convert_value(value, name in maps) for name, value in row.items()} for row in rows]
 
 
-def _value(value: Any, is_map: bool) -> Any:
+def _convert_value(value: Any, is_map: bool) -> Any:
     if isinstance(value, dict) or (is_map and value):
         return {str(name): part for name, part in dict(value).items() if part is not None}
     return value.decode(errors="replace") if isinstance(value, bytes) else value
 
 
-def read(path: Path, layout: Layout, file: int, default: str) -> pa.Table:
+def read_events(path: Path, layout: FieldLayout, file: int, default: str) -> pa.Table:
     """Read a Parquet file as an `EVENTS` table. Raises EnvironmentProblem."""
     return pa.concat_tables([EVENTS.empty_table(), *read_row_groups(path, None, layout, file, default)])
 
 
 def row_group_sizes(path: Path) -> list[int]:
     """Return the uncompressed size of each row group in bytes. Raises EnvironmentProblem."""
-    with _opened(path) as source:
+    with _open_parquet(path) as source:
         return [source.metadata.row_group(group).total_byte_size for group in range(source.num_row_groups)]
 
 
-def read_row_groups(path: Place, groups: range | None, layout: Layout, file: int, default: str) -> Iterator[pa.Table]:
+def read_row_groups(
+    path: StoragePath, groups: range | None, layout: FieldLayout, file: int, default: str
+) -> Iterator[pa.Table]:
     """Yield `EVENTS` tables for a range of row groups (None: all). Raises EnvironmentProblem."""
-    with _opened(path) as source:
+    with _open_parquet(path) as source:
         row = 1 + sum(source.metadata.row_group(group).num_rows for group in range(groups.start if groups else 0))
         wanted = [name for name in layout.names if name in source.schema_arrow.names] or source.schema_arrow.names[:1]
-        for batch in source.iter_batches(MOST_ROWS, row_groups=groups, columns=wanted):
+        for batch in source.iter_batches(BATCH_ROWS, row_groups=groups, columns=wanted):
             table = pa.Table.from_batches([batch])
             table.validate(full=True)  # untrusted strings may hold anything
-            yield normalised(table, np.arange(row, row + table.num_rows), file, default, layout)
+            yield normalise_table(table, np.arange(row, row + table.num_rows), file, default, layout)
             row += table.num_rows

@@ -11,60 +11,62 @@ from itertools import islice
 from pathlib import Path
 
 from ....errors import EnvironmentProblem
-from ....files import WINDOWS_BYTES, encoding_of
+from ....files import CP1252_FALLBACK, detect_encoding
 
-BLOCK = 8 * 2**20
-LONGEST_LINE = 16 * 2**20
+BLOCK_SIZE = 8 * 2**20
+MAX_LINE_LENGTH = 16 * 2**20
 TOO_LONG = "{(too long)"
 """The placeholder for a line of more than `MAX_LINE_LENGTH` characters."""
-LARGEST_WHOLE = 512 * 2**20
+MAX_TEXT_SIZE = 512 * 2**20
 """The most characters in a log that must be held in memory as one string."""
-MOST_UNPACKED = 300
+MAX_GZIP_RATIO = 300
 """The largest compression ratio accepted for a gzip file, beyond its first block."""
-GZIP = b"\x1f\x8b"
-COLOUR = re.compile(r"\x1b\[[0-9;]{0,20}[mK]")
-PREFIX = re.compile(r"([A-Za-z0-9][\w.-]{0,200}+) ++\|(?: |$)|\[pod/([\w.-]{1,253}+)/[\w.-]{1,63}+\] ?")
+GZIP_MAGIC = b"\x1f\x8b"
+ANSI_COLOUR = re.compile(r"\x1b\[[0-9;]{0,20}[mK]")
+CONTAINER_PREFIX = re.compile(r"([A-Za-z0-9][\w.-]{0,200}+) ++\|(?: |$)|\[pod/([\w.-]{1,253}+)/[\w.-]{1,63}+\] ?")
 """Matches the prefix that `docker compose logs` and `kubectl logs --prefix` add to each line."""
 
 Line = tuple[int, str]
 """A line number (from 1) and the line's text."""
 
 
-def is_plain(path: Path) -> bool:
+def is_splittable(path: Path) -> bool:
     """Return whether a file is uncompressed UTF-8 with line feeds, so that Spark's workers can read it in parts."""
     with path.open("rb") as file:
         head = file.read(2**16)
-    return not head.startswith(GZIP) and encoding_of(head) == "utf-8-sig" and b"\n" in head
+    return not head.startswith(GZIP_MAGIC) and detect_encoding(head) == "utf-8-sig" and b"\n" in head
 
 
-def pieces(path: Path) -> Iterator[str]:
+def read_chunks(path: Path) -> Iterator[str]:
     """Yield a log's text in chunks of `BLOCK_SIZE` characters, with normalised line ends. Raises EnvironmentProblem."""
     try:
         with path.open("rb") as file:
-            is_packed = file.peek(2).startswith(GZIP)
+            is_packed = file.peek(2).startswith(GZIP_MAGIC)
             source = gzip.GzipFile(fileobj=file) if is_packed else file
-            text = io.TextIOWrapper(source, encoding_of(source.peek(64)), WINDOWS_BYTES)
-            while piece := text.read(BLOCK):
-                if is_packed and source.tell() > BLOCK + MOST_UNPACKED * file.tell():
-                    raise EnvironmentProblem(f"{path}: unpacks to over {MOST_UNPACKED} times its size; unpack it first")
+            text = io.TextIOWrapper(source, detect_encoding(source.peek(64)), CP1252_FALLBACK)
+            while piece := text.read(BLOCK_SIZE):
+                if is_packed and source.tell() > BLOCK_SIZE + MAX_GZIP_RATIO * file.tell():
+                    raise EnvironmentProblem(
+                        f"{path}: unpacks to over {MAX_GZIP_RATIO} times its size; unpack it first"
+                    )
                 yield piece
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
         raise EnvironmentProblem(f"{path}: a damaged or truncated gzip file: {error}") from None
 
 
-def beginning(path: Path) -> str:
+def read_head(path: Path) -> str:
     """Return the first chunk of a log. Read a few more, to reject a gzip decompression bomb early."""
-    return next(iter(list(islice(pieces(path), 10))), "")
+    return next(iter(list(islice(read_chunks(path), 10))), "")
 
 
-def whole_text(path: Path) -> str:
+def read_whole_text(path: Path) -> str:
     """Return the whole text of a log. Raises EnvironmentProblem beyond `MAX_TEXT_SIZE`."""
     found = []
-    for piece in pieces(path):
+    for piece in read_chunks(path):
         found.append(piece)
-        if max(len(found) * BLOCK, path.stat().st_size) > LARGEST_WHOLE:
+        if max(len(found) * BLOCK_SIZE, path.stat().st_size) > MAX_TEXT_SIZE:
             raise EnvironmentProblem(
-                f"{path}: larger than {LARGEST_WHOLE // 2**20} MiB; write such a log as NDJSON, CSV or Parquet"
+                f"{path}: larger than {MAX_TEXT_SIZE // 2**20} MiB; write such a log as NDJSON, CSV or Parquet"
             )
     return "".join(found)
 
@@ -81,19 +83,19 @@ class LineBuffer:
         """Add a chunk. Return the number of the first line that it completes, and all such lines as one string."""
         first, cut, number, text = piece.find("\n"), piece.rfind("\n") + 1, self.line, ""
         if cut:
-            is_long = self._length + first > LONGEST_LINE
+            is_long = self._length + first > MAX_LINE_LENGTH
             text = TOO_LONG + piece[first:cut] if is_long else "".join([*self._rest, piece[:cut]])
             self.line += text.count("\n")
             self._rest, self._length = [], 0
         self._length += len(piece) - cut
-        if self._length <= LONGEST_LINE:
+        if self._length <= MAX_LINE_LENGTH:
             self._rest.append(piece[cut:])
         return number, text
 
 
-def blocks(path: Path) -> Iterator[Line]:
+def read_blocks(path: Path) -> Iterator[Line]:
     """Yield a log in blocks of whole lines, each with the number of its first line."""
-    return cut_into_blocks(pieces(path))
+    return cut_into_blocks(read_chunks(path))
 
 
 def cut_into_blocks(texts: Iterable[str], first_line: int = 1) -> Iterator[Line]:
@@ -104,14 +106,14 @@ def cut_into_blocks(texts: Iterable[str], first_line: int = 1) -> Iterator[Line]
     yield buffer.add("\n")
 
 
-def numbered(first: int, block: str) -> Iterator[Line]:
+def split_block(first: int, block: str) -> Iterator[Line]:
     """Yield the non-blank lines of a block with their numbers, without ANSI colour codes."""
-    for number, line in enumerate(COLOUR.sub("", block).split("\n"), first):
+    for number, line in enumerate(ANSI_COLOUR.sub("", block).split("\n"), first):
         if (text := line.strip("\ufeff\r\x1a")) and not text.isspace():
             yield number, text
 
 
-def split_prefix(line: str) -> tuple[str | None, str]:
+def split_container_prefix(line: str) -> tuple[str | None, str]:
     """Return the container or pod name that prefixes a line (None if there is none), and the rest of the line."""
-    found = PREFIX.match(line)
+    found = CONTAINER_PREFIX.match(line)
     return (found[1] or found[2], line[found.end() :]) if found else (None, line)

@@ -6,29 +6,29 @@ import re
 
 from ....errors import UsageError
 
-LONGEST = 10_000
-NEEDED = ("host", "clock")
-TRACE = r"^=== (?<trace>.*) ===$"
+MAX_REGEX_LENGTH = 10_000
+REQUIRED_GROUPS = ("host", "clock")
+TRACE_DELIMITER = r"^=== (?<trace>.*) ===$"
 _BROADCAST = (
     r"\[\w+\] \[(?<date>([^ ]+ [^ ]+))\] [^ ]+ \[akka://Broadcast/user/(?<host>\w+)\] (?<clock>.*\}) (?<event>.*)"
 )
-KNOWN: dict[str, tuple[str, str | None]] = {
+KNOWN_PARSERS: dict[str, tuple[str, str | None]] = {
     "chord": (r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)", None),
     "broadcast": (_BROADCAST, None),
     "simpledb": (r"(?<event>.*)\n(?<host>\S*) (?<clock>{.*})", None),
     "facebook": (
         r"(?<ip>(\d{1,3}\.){3}\d{1,3}) (?<date>(\d{1,2}/){2}\d{4} (\d{2}:){2}\d{2} (AM|PM)) "
         r"(?<action>(INFO|GET|POST)) (?<event>.*)\n(?<host>\w*) (?<clock>.*)",
-        TRACE,
+        TRACE_DELIMITER,
     ),
     "ewd998": (
         r"^State [0-9]+: <(?<event>\w*) .*>\n\/\\ Host = (?<host>.*)\n\/\\ Clock = \"(?<clock>.*)\"\n"
         r"\/\\ active = (?<active>.*)\n\/\\ color = (?<color>.*)\n\/\\ counter = (?<counter>.*)",
-        TRACE,
+        TRACE_DELIMITER,
     ),
 }
 """Maps a --parser name to (expression, delimiter between executions or None), as published by ShiViz."""
-GROUPS = {
+GROUP_FIELDS = {
     "host": "process",
     "to": "destinations",
     "from": "sender",
@@ -37,20 +37,20 @@ GROUPS = {
     "topic": "channel",
 }
 """Maps each named group to the event field that it captures."""
-GROUPS |= {name: name for name in (*GROUPS.values(), "kind", "clock", "time", "partition", "execution")}
+GROUP_FIELDS |= {name: name for name in (*GROUP_FIELDS.values(), "kind", "clock", "time", "partition", "execution")}
 """The field that each named group stands for."""
 
 
-def translated(expression: str) -> str:
+def translate_regex(expression: str) -> str:
     """Translate a JavaScript regular expression with named groups into Python's syntax. Raises UsageError if Python
     rejects it."""
-    return compiled(expression).pattern
+    return compile_regex(expression).pattern
 
 
-def compiled(expression: str) -> re.Pattern[str]:
+def compile_regex(expression: str) -> re.Pattern[str]:
     """Translate and compile a JavaScript expression. `^` and `$` match at each line; digits and words are ASCII."""
-    if len(expression) > LONGEST:
-        raise UsageError(f"the expression is longer than {LONGEST:,} characters")
+    if len(expression) > MAX_REGEX_LENGTH:
+        raise UsageError(f"the expression is longer than {MAX_REGEX_LENGTH:,} characters")
     text = re.sub(r"\(\?<(?=[A-Za-z_])", "(?P<", expression)
     text = re.sub(r"\\k<(\w+)>", r"(?P=\1)", text).replace("[^]", r"[\s\S]")
     try:
@@ -59,16 +59,16 @@ def compiled(expression: str) -> re.Pattern[str]:
         raise UsageError(f"not a regular expression that can be used: {error}") from None
 
 
-def checked_parser(expression: str, delimiter: str | None) -> tuple[str, str | None]:
+def resolve_parser(expression: str, delimiter: str | None) -> tuple[str, str | None]:
     """Return an expression (or a named built-in one) and its delimiter in Python's syntax. Raises UsageError."""
-    if expression in KNOWN:
-        known = KNOWN[expression]
+    if expression in KNOWN_PARSERS:
+        known = KNOWN_PARSERS[expression]
         expression, delimiter = known[0], delimiter or known[1]
-    meant = {GROUPS.get(group) for group in compiled(expression).groupindex}
-    missing = [name for name in NEEDED if GROUPS[name] not in meant]
+    meant = {GROUP_FIELDS.get(group) for group in compile_regex(expression).groupindex}
+    missing = [name for name in REQUIRED_GROUPS if GROUP_FIELDS[name] not in meant]
     if missing and not {"process", "kind", "message"} <= meant:
         raise UsageError(
             f"--parser needs the named groups (?<host>...) and (?<clock>...), or (?<host>...), (?<kind>...) and "
-            f"(?<message>...); it lacks {' and '.join(missing)}. Known by name: {', '.join(KNOWN)}"
+            f"(?<message>...); it lacks {' and '.join(missing)}. Known by name: {', '.join(KNOWN_PARSERS)}"
         )
-    return translated(expression), translated(delimiter) if delimiter else None
+    return translate_regex(expression), translate_regex(delimiter) if delimiter else None

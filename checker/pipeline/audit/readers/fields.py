@@ -11,11 +11,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..tables import DELIVER, RECEIVE, SEND, short
+from ..tables import DELIVER, RECEIVE, SEND, shorten
 from .clock_texts import parse_clock
-from .words import Words
+from .words import Vocabulary
 
-CONTAINER, STAMP = "(container)", "(time stamp)"
+CONTAINER, TIMESTAMP = "(container)", "(time stamp)"
 """The pseudo-fields in which readers store the container name and the timestamp that prefix a line."""
 _SPELLINGS = {
     "kind": "kind type event op action eventtype eventkind eventname operation verb direction",
@@ -31,18 +31,18 @@ _SPELLINGS = {
     "execution": "execution run",
     "text": "text msg message description event",
 }
-MEANINGS = {meaning: names.split() for meaning, names in _SPELLINGS.items()}
+FIELD_NAMES = {meaning: names.split() for meaning, names in _SPELLINGS.items()}
 """The usual field names for each meaning, likeliest first, in lower case and without punctuation."""
-ALWAYS = ("process", "kind", "message", "destinations", "execution", "time", "text")
+ALWAYS_READ = ("process", "kind", "message", "destinations", "execution", "time", "text")
 """Fields that are read under these names even if the first records lack them."""
-MOST_FIELDS = 500
+MAX_FIELDS = 500
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
 
 Record = dict[str, Any]
 
 
 @dataclass(frozen=True)
-class Layout:
+class FieldLayout:
     """The mapping from a log's fields to their meanings.
 
     `fields` lists the field names for each meaning; the first that has a value counts. `examples` has one value of each
@@ -50,7 +50,7 @@ class Layout:
     """
 
     fields: Mapping[str, Sequence[str]]
-    words: Words = field(default_factory=Words)
+    words: Vocabulary = field(default_factory=Vocabulary)
     examples: Mapping[str, Any] = field(default_factory=dict)
     ignored: Sequence[str] = ()
     doubts: Sequence[str] = ()
@@ -61,27 +61,31 @@ class Layout:
         """The names of all fields to read."""
         return list(dict.fromkeys(name for names in self.fields.values() for name in names))
 
-    def seen(self, meaning: str) -> list[str]:
+    def sampled_fields(self, meaning: str) -> list[str]:
         """Return the fields with this meaning that occur in the first records."""
         return [name for name in self.fields.get(meaning, ()) if name in self.examples]
 
     @property
     def missing(self) -> list[str]:
         """The meanings that are needed to find messages but that no field provides."""
-        has_process = self.process or self.seen("process") or (self.seen("sender") and self.seen("destinations"))
-        needed = ([] if has_process else ["process"]) + ([] if self.seen("clock") else ["kind", "message"])
-        return [meaning for meaning in needed if not self.seen(meaning)]
+        has_process = (
+            self.process
+            or self.sampled_fields("process")
+            or (self.sampled_fields("sender") and self.sampled_fields("destinations"))
+        )
+        needed = ([] if has_process else ["process"]) + ([] if self.sampled_fields("clock") else ["kind", "message"])
+        return [meaning for meaning in needed if not self.sampled_fields(meaning)]
 
 
-STANDARD = Layout({meaning: (meaning,) for meaning in (*MEANINGS, "name")})
+STANDARD_LAYOUT = FieldLayout({meaning: (meaning,) for meaning in (*FIELD_NAMES, "name")})
 
 
-def plain(name: str) -> str:
+def normalise_name(name: str) -> str:
     """Strip case, punctuation and unit from a field name: "Message-ID" gives "messageid", "Time (s)" gives "time"."""
     return re.sub(r"[\W_]", "", name[:200].lower().split(" (")[0])
 
 
-def as_text(value: Any) -> str:
+def to_string(value: Any) -> str:
     """Convert a field value to a string; 17.0 becomes "17"."""
     if isinstance(value, str):
         return value
@@ -90,77 +94,81 @@ def as_text(value: Any) -> str:
     return json.dumps(value, default=str, ensure_ascii=False)
 
 
-def names_in(value: Any) -> list[str] | None:
+def parse_process_list(value: Any) -> list[str] | None:
     """Return the process names in a list, or in a string such as "b, c" or "['b', 'c']"; None for other values."""
     if isinstance(value, str):
         return [name for part in re.split(r"[,;|]", value) if (name := part.strip(" \t\xa0[](){}'\""))]
     values = value if isinstance(value, list) else [value]
-    return [as_text(one).strip() for one in values] if all(type(one) in (str, int, float) for one in values) else None
+    return [to_string(one).strip() for one in values] if all(type(one) in (str, int, float) for one in values) else None
 
 
-def layout_of(records: Sequence[Record], given: Mapping[str, str], words: Words) -> Layout:
+def infer_layout(records: Sequence[Record], overrides: Mapping[str, str], words: Vocabulary) -> FieldLayout:
     """Infer a layout from a log's first records. `overrides` maps meanings to the user's field names ("": no field)."""
-    return _Sample(records, given, words).layout()
+    return _Sample(records, overrides, words).layout()
 
 
 class _Sample:
     """The first records of a log, stored as each field's values by row."""
 
-    def __init__(self, records: Sequence[Record], given: Mapping[str, str], words: Words) -> None:
-        self.words, self.given = words, given
+    def __init__(self, records: Sequence[Record], overrides: Mapping[str, str], words: Vocabulary) -> None:
+        self.words, self.overrides = words, overrides
         self.values: dict[str, dict[int, Any]] = {}
         for row, record in enumerate(records):
             for name, value in record.items():
-                is_usable = name in self.values or (len(self.values) < MOST_FIELDS and not _SURROGATE.search(name))
+                is_usable = name in self.values or (len(self.values) < MAX_FIELDS and not _SURROGATE.search(name))
                 if is_usable and value not in (None, ""):
                     self.values.setdefault(name, {})[row] = value
-        spelt = {plain(name): name for name in self.values}
+        by_normal_name = {normalise_name(name): name for name in self.values}
         self.fields = {
-            meaning: [name if name in self.values else spelt.get(plain(name), name)] if name else []
-            for meaning, name in given.items()
+            meaning: [name if name in self.values else by_normal_name.get(normalise_name(name), name)] if name else []
+            for meaning, name in overrides.items()
         }
         self.kinds: dict[int, int | None] = {}
 
-    def layout(self) -> Layout:
-        self._choose("clock", [name for name in self._named("clock") if self._holds_clocks(name)])
+    def layout(self) -> FieldLayout:
+        self._assign("clock", [name for name in self._candidates("clock") if self._holds_clocks(name)])
         self._choose_kind()
         self._choose_process()
         self._choose_message()
-        self._choose("destinations", [name for name in self._named("destinations") if not self._is_topic(name)])
-        self._choose("channel", self._named("channel") + list(filter(self._is_topic, self._named("destinations"))))
+        self._assign("destinations", [name for name in self._candidates("destinations") if not self._is_topic(name)])
+        self._assign(
+            "channel", self._candidates("channel") + list(filter(self._is_topic, self._candidates("destinations")))
+        )
         for meaning in ("sender", "partition", "time", "execution", "text"):
-            self._choose(meaning, self._named(meaning))
-        ignored, doubts = self._free(), self._doubts()
-        if self.fields["kind"] and self.fields["message"] and "clock" not in self.given:
+            self._assign(meaning, self._candidates(meaning))
+        ignored, doubts = self._unassigned_fields(), self._doubts()
+        if self.fields["kind"] and self.fields["message"] and "clock" not in self.overrides:
             ignored += self.fields.pop("clock")  # ids tell more than clocks
-        for meaning in ALWAYS:
-            if meaning not in self.values and meaning not in self.given:
+        for meaning in ALWAYS_READ:
+            if meaning not in self.values and meaning not in self.overrides:
                 self.fields[meaning].append(meaning)
-        examples = {name: _example(list(values.values())) for name, values in self.values.items()}
+        examples = {name: _first_nonempty(list(values.values())) for name, values in self.values.items()}
         ignored = [
-            n for n in ignored if n not in (CONTAINER, STAMP) and not any(f.startswith(f"{n}.") for f in self._used())
+            n
+            for n in ignored
+            if n not in (CONTAINER, TIMESTAMP) and not any(f.startswith(f"{n}.") for f in self._assigned_fields())
         ]
-        return Layout(self.fields, self.words, examples, ignored, doubts)
+        return FieldLayout(self.fields, self.words, examples, ignored, doubts)
 
-    def _used(self) -> set[str]:
+    def _assigned_fields(self) -> set[str]:
         return {name for names in self.fields.values() for name in names}
 
-    def _free(self) -> list[str]:
-        used = self._used()
+    def _unassigned_fields(self) -> list[str]:
+        used = self._assigned_fields()
         return [name for name in self.values if name not in used and name.rpartition(".")[0] not in used]
 
-    def _named(self, meaning: str) -> list[str]:
+    def _candidates(self, meaning: str) -> list[str]:
         """Return the unassigned fields whose names suggest this meaning, likeliest first."""
-        spellings, ranks = MEANINGS[meaning], {}
-        for name in self._free():
+        spellings, ranks = FIELD_NAMES[meaning], {}
+        for name in self._unassigned_fields():
             if meaning not in ("clock", "text") and all(isinstance(v, dict) for v in self.values[name].values()):
                 continue
-            for depth, spelling in enumerate((plain(name), plain(name.rpartition(".")[2]))):
+            for depth, spelling in enumerate((normalise_name(name), normalise_name(name.rpartition(".")[2]))):
                 if spelling in spellings and name not in ranks:
-                    ranks[name] = (name != meaning, name in (CONTAINER, STAMP), depth, spellings.index(spelling))
+                    ranks[name] = (name != meaning, name in (CONTAINER, TIMESTAMP), depth, spellings.index(spelling))
         return sorted(ranks, key=ranks.__getitem__)
 
-    def _choose(self, meaning: str, names: Sequence[str]) -> None:
+    def _assign(self, meaning: str, names: Sequence[str]) -> None:
         """Assign the first field, and any that occur only in other records (services name them differently)."""
         chosen: list[str] = []
         for name in names:
@@ -170,65 +178,74 @@ class _Sample:
 
     def _column(self, meaning: str) -> dict[int, str]:
         names = reversed(self.fields[meaning])
-        return {row: as_text(value).strip() for name in names for row, value in self.values.get(name, {}).items()}
+        return {row: to_string(value).strip() for name in names for row, value in self.values.get(name, {}).items()}
 
-    def _texts(self, name: str, *kinds: int) -> set[str]:
-        return {as_text(v) for row, v in self.values[name].items() if not kinds or self.kinds.get(row) in kinds}
+    def _distinct_values(self, name: str, *kinds: int) -> set[str]:
+        return {to_string(v) for row, v in self.values[name].items() if not kinds or self.kinds.get(row) in kinds}
 
     def _holds_clocks(self, name: str) -> bool:
         clocks = [
-            parse_clock(as_text(value))
+            parse_clock(to_string(value))
             for value in list(self.values[name].values())[:20]
-            if as_text(value)[:1] in "{[(<m"
+            if to_string(value)[:1] in "{[(<m"
         ]
         return any(not isinstance(clock, str) for clock in clocks)
 
     def _choose_kind(self) -> None:
-        named = self._named("kind")
+        named = self._candidates("kind")
         known = {
             name: [kind for v in self.values[name].values() if isinstance(v, str) and (kind := self.words.kind(v))]
-            for name in dict.fromkeys([*named, *self._free()])
+            for name in dict.fromkeys([*named, *self._unassigned_fields()])
         }
         fitting = [name for name, kinds in known.items() if kinds and name in named]
         if not self.fields["clock"] and not fitting:
             fitting = [name for name, kinds in known.items() if 2 * len(kinds) > len(self.values[name])]
         fitting.sort(key=lambda name: (name != "kind", -len(set(known[name])), -len(known[name])))
-        self._choose("kind", fitting or [name for name in named if name != "event" or not self.fields["clock"]])
+        self._assign("kind", fitting or [name for name in named if name != "event" or not self.fields["clock"]])
         self.kinds = {row: self.words.kind(word) for row, word in self._column("kind").items()}
 
     def _choose_process(self) -> None:
         """Among `service`, `host`, `pid` etc., prefer a field whose values are destinations, then one that varies."""
-        addressed = {name for to in self._named("destinations") for name in self._processes_in(to)}
+        addressed = {name for to in self._candidates("destinations") for name in self._processes_in(to)}
 
         def rank(name: str) -> tuple[bool, ...]:
-            return name != "process", addressed.isdisjoint(self._texts(name)), len(self._texts(name)) < 2
+            return (
+                name != "process",
+                addressed.isdisjoint(self._distinct_values(name)),
+                len(self._distinct_values(name)) < 2,
+            )
 
-        self._choose("process", sorted(self._named("process"), key=rank))
+        self._assign("process", sorted(self._candidates("process"), key=rank))
 
     def _processes_in(self, name: str, *kinds: int) -> set[str]:
         values = (v for row, v in self.values[name].items() if not kinds or self.kinds.get(row) in kinds)
-        return {process for value in values for process in names_in(value) or ()}
+        return {process for value in values for process in parse_process_list(value) or ()}
 
     def _choose_message(self) -> None:
         """Among fields such as `id`, `msg` and `seq`, prefer the one whose values occur in both sends and receipts."""
 
-        def pairs(name: str) -> int:
-            return len(self._texts(name, SEND) & self._texts(name, RECEIVE, DELIVER))
+        def count_matches(name: str) -> int:
+            return len(self._distinct_values(name, SEND) & self._distinct_values(name, RECEIVE, DELIVER))
 
         def is_prose(name: str) -> bool:
-            return any(" " in text.strip() for text in self._texts(name, SEND, RECEIVE, DELIVER))
+            return any(" " in text.strip() for text in self._distinct_values(name, SEND, RECEIVE, DELIVER))
 
         def rank(name: str) -> tuple[bool | int, ...]:
-            received = self._texts(name, RECEIVE, DELIVER)
-            is_id = plain(name) in MEANINGS["message"][:3] or (name == "message" and not is_prose(name))
-            return 2 * pairs(name) < len(received), not is_id, is_prose(name), -len(self._texts(name, SEND))
+            received = self._distinct_values(name, RECEIVE, DELIVER)
+            is_id = normalise_name(name) in FIELD_NAMES["message"][:3] or (name == "message" and not is_prose(name))
+            return (
+                2 * count_matches(name) < len(received),
+                not is_id,
+                is_prose(name),
+                -len(self._distinct_values(name, SEND)),
+            )
 
-        names = sorted(self._named("message"), key=rank)
+        names = sorted(self._candidates("message"), key=rank)
         if any(self.kinds.values()):
-            names = [name for name in names if self._texts(name, SEND, RECEIVE, DELIVER)]
+            names = [name for name in names if self._distinct_values(name, SEND, RECEIVE, DELIVER)]
         if self.fields["clock"]:
-            names = [name for name in names if self.kinds and (pairs(name) or not is_prose(name))]
-        self._choose("message", names)
+            names = [name for name in names if self.kinds and (count_matches(name) or not is_prose(name))]
+        self._assign("message", names)
 
     def _is_topic(self, name: str) -> bool:
         """Return whether a destination field is really a topic: receipts have it too, and it names no process."""
@@ -242,24 +259,28 @@ class _Sample:
     def _doubts(self) -> list[str]:
         """Return warnings about ignored or absent fields that may change the verdict."""
         doubts = [
-            f"the first records have no field `{short(name)}` (--field {meaning}={short(name)})"
-            for meaning, name in self.given.items()
+            f"the first records have no field `{shorten(name)}` (--field {meaning}={shorten(name)})"
+            for meaning, name in self.overrides.items()
             if name and self.fields[meaning][0] not in self.values
         ]
-        if self.fields["destinations"] or "destinations" in self.given:
+        if self.fields["destinations"] or "destinations" in self.overrides:
             return doubts
         process = self._column("process")
         processes = set(process.values())
-        for name in self._free():
+        for name in self._unassigned_fields():
             sends = {row: v for row, v in self.values[name].items() if self.kinds.get(row) == SEND}
             named = self._processes_in(name, SEND)
-            if named and named <= processes and all(names_in(v) != [process.get(row)] for row, v in sends.items()):
+            if (
+                named
+                and named <= processes
+                and all(parse_process_list(v) != [process.get(row)] for row, v in sends.items())
+            ):
                 doubts.append(
-                    f"the field `{short(name)}` was ignored, but at sends it names other processes: give "
-                    f"--field destinations={short(name)}, or --field destinations= if these are no destinations"
+                    f"the field `{shorten(name)}` was ignored, but at sends it names other processes: give "
+                    f"--field destinations={shorten(name)}, or --field destinations= if these are no destinations"
                 )
         return doubts
 
 
-def _example(values: list[Any]) -> Any:
+def _first_nonempty(values: list[Any]) -> Any:
     return next((value for value in values if value != []), [])

@@ -9,12 +9,12 @@ from pathlib import Path
 from typing import Any
 
 from ....errors import EnvironmentProblem
-from .encodings import whole_text
-from .records import Entry, Skipped, flattened
+from .encodings import read_whole_text
+from .records import Entry, Skipped, flatten_record
 
-BEGINNING = re.compile(r"\s*+(?:\[\s*+\{|\{[ \t]*+\n)")
+DOCUMENT_START = re.compile(r"\s*+(?:\[\s*+\{|\{[ \t]*+\n)")
 _ARRAY = re.compile(r'"\s*+:\s*+\[\s*+\{')
-_BETWEEN = re.compile(r"[\s,\[\]\x1a]*+")
+_SEPARATOR = re.compile(r"[\s,\[\]\x1a]*+")
 _COMMENT = re.compile(r"^[ \t]*+(?://|#|```).*+", re.MULTILINE)
 
 
@@ -23,21 +23,21 @@ def is_document(head: str) -> bool:
     head = _COMMENT.sub("", head)
     first, _, rest = head.strip().partition("\n")
     is_wrapper = first.startswith("{") and (first.rstrip().endswith(("[", "{")) or (not rest and _ARRAY.search(first)))
-    return bool(is_wrapper or BEGINNING.match(head))
+    return bool(is_wrapper or DOCUMENT_START.match(head))
 
 
-def values(path: Path) -> Iterator[tuple[int, Any]]:
+def read_json_values(path: Path) -> Iterator[tuple[int, Any]]:
     """Yield the outermost non-array values with their line numbers. Raises EnvironmentProblem with line and cause."""
-    text, decoder = _COMMENT.sub("", whole_text(path)), json.JSONDecoder()
-    line, counted, place, depth = 1, 0, 0, 0
-    while gap := _BETWEEN.match(text, place):
+    text, decoder = _COMMENT.sub("", read_whole_text(path)), json.JSONDecoder()
+    line, counted, offset, depth = 1, 0, 0, 0
+    while gap := _SEPARATOR.match(text, offset):
         depth += gap[0].count("[") - gap[0].count("]")
         line += text.count("\n", counted, gap.end())
         counted = gap.end()
         if counted == len(text):
             break
         try:
-            value, place = decoder.raw_decode(text, counted)
+            value, offset = decoder.raw_decode(text, counted)
         except json.JSONDecodeError as error:
             raise EnvironmentProblem(f"{path}:{error.lineno}: not JSON: {error.msg} (column {error.colno})") from None
         except (ValueError, RecursionError):
@@ -49,14 +49,14 @@ def values(path: Path) -> Iterator[tuple[int, Any]]:
         raise EnvironmentProblem(f"{path}:{line}: the JSON array is not closed; is the file truncated?")
 
 
-def entries(path: Path) -> list[Entry]:
+def read_entries(path: Path) -> list[Entry]:
     """Return the records of a file. If several share a line, number them from 1 in place of line numbers."""
-    found = list(values(path))
+    found = list(read_json_values(path))
     if len(found) == 1 and isinstance(found[0][1], dict):
         lists = {
-            k: v for k, v in flattened(found[0][1]).items() if isinstance(v, list) and v and isinstance(v[0], dict)
+            k: v for k, v in flatten_record(found[0][1]).items() if isinstance(v, list) and v and isinstance(v[0], dict)
         }
         found = [(1, record) for records in lists.values() for record in records] or found
     if len({line for line, _ in found}) < len(found):
         found = [(number, value) for number, (_, value) in enumerate(found, 1)]
-    return [(line, flattened(v) if isinstance(v, dict) else Skipped("not a JSON object")) for line, v in found]
+    return [(line, flatten_record(v) if isinstance(v, dict) else Skipped("not a JSON object")) for line, v in found]

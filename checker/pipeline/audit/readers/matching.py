@@ -18,11 +18,11 @@ from typing import Any, NamedTuple
 
 from ....errors import EnvironmentProblem, UsageError
 from ....portable import limit_memory
-from .encodings import COLOUR, whole_text
+from .encodings import ANSI_COLOUR, read_whole_text
 
-MOST_MEMORY = 4 * 2**30
-LONGEST_SHOWN = 2000
-POLL = 0.02
+MAX_MEMORY = 4 * 2**30
+MAX_UNMATCHED_LENGTH = 2000
+FLUSH_SECONDS = 0.02
 
 
 class Match(NamedTuple):
@@ -33,7 +33,7 @@ class Match(NamedTuple):
     found: dict[str, str] | str
 
 
-def matches(path: Path, expression: str, delimiter: str | None, seconds: float, skip: int = 0) -> Iterator[Match]:
+def run_regex(path: Path, expression: str, delimiter: str | None, seconds: float, skip: int = 0) -> Iterator[Match]:
     """Yield the matches after the first `skip` lines of a log. Raises EnvironmentProblem if the log is unreadable, and
     UsageError if matching takes longer than `seconds`."""
     with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
@@ -57,8 +57,10 @@ def matches(path: Path, expression: str, delimiter: str | None, seconds: float, 
             child.wait()
         if child.returncode:
             errors.seek(0)
-            said = errors.read().decode(errors="replace").strip().splitlines()
-            raise EnvironmentProblem(f"{path}: {said[-1][:200] if said else 'the reader of the log ended early'}")
+            error_lines = errors.read().decode(errors="replace").strip().splitlines()
+            raise EnvironmentProblem(
+                f"{path}: {error_lines[-1][:200] if error_lines else 'the reader of the log ended early'}"
+            )
         output.seek(0)
         yield from (Match(*json.loads(line)) for line in output)
 
@@ -66,10 +68,10 @@ def matches(path: Path, expression: str, delimiter: str | None, seconds: float, 
 def child() -> None:
     """Run the child process: print each `Match` as a line of JSON."""
     request = json.load(sys.stdin)
-    limit_memory(MOST_MEMORY)
+    limit_memory(MAX_MEMORY)
     try:
-        text = "\n" * request["skip"] + whole_text(Path(request["path"])).split("\n", request["skip"])[-1]
-        _print_matches(COLOUR.sub("", text), request["expression"], request["delimiter"])
+        text = "\n" * request["skip"] + read_whole_text(Path(request["path"])).split("\n", request["skip"])[-1]
+        _print_matches(ANSI_COLOUR.sub("", text), request["expression"], request["delimiter"])
     except MemoryError:
         sys.exit("out of memory while the log was matched")
     except (OSError, ValueError, EnvironmentProblem) as error:
@@ -79,17 +81,17 @@ def child() -> None:
 def _print_matches(text: str, expression: str, delimiter: str | None) -> None:
     pattern = re.compile(expression, re.MULTILINE | re.ASCII)
     line, counted, shown = 1, 0, time.monotonic()
-    for name, begin, end in _executions(text, delimiter):
-        for place, found in _found(pattern, text, begin, end):
-            line += text.count("\n", counted, place)
-            counted = place
+    for name, begin, end in _split_executions(text, delimiter):
+        for offset, found in _scan(pattern, text, begin, end):
+            line += text.count("\n", counted, offset)
+            counted = offset
             sys.stdout.write(json.dumps([name, line, found]) + "\n")
-            if time.monotonic() - shown > POLL:
+            if time.monotonic() - shown > FLUSH_SECONDS:
                 sys.stdout.flush()
                 shown = time.monotonic()
 
 
-def _found(pattern: re.Pattern[str], text: str, begin: int, end: int) -> Iterator[tuple[int, dict[str, str] | str]]:
+def _scan(pattern: re.Pattern[str], text: str, begin: int, end: int) -> Iterator[tuple[int, dict[str, str] | str]]:
     """Yield the matches and the unmatched lines with their offsets. A match has the offset of its `host` group."""
     for match in pattern.finditer(text, begin, end):
         if match.end() > match.start():
@@ -105,11 +107,11 @@ def _whole_lines(text: str, begin: int, end: int) -> Iterator[tuple[int, str]]:
     for part in text[begin:end].split("\n"):
         stop = begin + len(part)
         if part.strip() and (begin == 0 or text[begin - 1] == "\n") and text[stop : stop + 1] in "\n":
-            yield begin, part[:LONGEST_SHOWN]
+            yield begin, part[:MAX_UNMATCHED_LENGTH]
         begin = stop + 1
 
 
-def _executions(text: str, delimiter: str | None) -> list[tuple[str, int, int]]:
+def _split_executions(text: str, delimiter: str | None) -> list[tuple[str, int, int]]:
     """Split the log into (name, begin, end) parts. The name is the delimiter's `trace` group, or the part's number."""
     if delimiter is None:
         return [("", 0, len(text))]

@@ -12,34 +12,36 @@ import numpy as np
 import pyarrow as pa
 from pyarrow import json as arrow_json
 
-from .encodings import numbered
-from .fields import Layout
-from .line_formats import entries, json_record
-from .records import normalised, table_of
+from .encodings import split_block
+from .fields import FieldLayout
+from .line_formats import parse_json_line, read_entries
+from .records import build_events_table, normalise_table
 
-MOST_BRACKETS = 900
+MAX_BRACKETS = 900
 """The most opening brackets in a line passed to Arrow, whose parser is recursive."""
 
 
-def parse(block: str, first_line: int, layout: Layout, file: int, default: str) -> pa.Table:
+def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, default: str) -> pa.Table:
     """Parse a block of whole lines, each ending in a line feed, into an `EVENTS` table."""
-    fast = _by_arrow(block.encode(), first_line, layout) if block.lstrip()[:1] == "{" else None
+    fast = _parse_with_arrow(block.encode(), first_line, layout) if block.lstrip()[:1] == "{" else None
     if fast is None:
-        return table_of(entries(json_record, numbered(first_line, block), layout.words), layout, file, default)
-    return normalised(*fast, file, default, layout)
+        return build_events_table(
+            read_entries(parse_json_line, split_block(first_line, block), layout.words), layout, file, default
+        )
+    return normalise_table(*fast, file, default, layout)
 
 
-def _by_arrow(data: bytes, first_line: int, layout: Layout) -> tuple[pa.Table, Any] | None:
+def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tuple[pa.Table, Any] | None:
     """Return a table of the fields and the line number of each row, or None if Arrow rejects the block."""
     if any("." in name or not name.isprintable() for name in layout.names):
         return None
     ends = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
     lengths = np.diff(ends, prepend=-1) - 1
-    for end, length in zip(ends[lengths > MOST_BRACKETS], lengths[lengths > MOST_BRACKETS], strict=True):
-        if data.count(b"[", end - length, end) + data.count(b"{", end - length, end) > MOST_BRACKETS:
+    for end, length in zip(ends[lengths > MAX_BRACKETS], lengths[lengths > MAX_BRACKETS], strict=True):
+        if data.count(b"[", end - length, end) + data.count(b"{", end - length, end) > MAX_BRACKETS:
             return None
     numbers = first_line + np.flatnonzero(lengths > 1)
-    schema = pa.schema([(name, _type(name, layout)) for name in layout.names])
+    schema = pa.schema([(name, _arrow_type(name, layout)) for name in layout.names])
     try:
         table = arrow_json.read_json(
             io.BytesIO(data),
@@ -52,7 +54,7 @@ def _by_arrow(data: bytes, first_line: int, layout: Layout) -> tuple[pa.Table, A
     return (table, numbers) if table.num_rows == len(numbers) else None
 
 
-def _type(name: str, layout: Layout) -> pa.DataType:
+def _arrow_type(name: str, layout: FieldLayout) -> pa.DataType:
     """Return the type that a field has in the first lines; ids may be strings or numbers."""
     example = layout.examples.get(name, {"destinations": [], "time": 0}.get(name))
     if isinstance(example, list):

@@ -11,16 +11,28 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from ..tables import BROKEN, EVENTS, LONGEST_NAME, LONGEST_TEXT, OPTIONAL, OTHER, PASSED, SEND, UNCLEAR, filled, short
-from .encodings import LONGEST_LINE, TOO_LONG
-from .fields import STANDARD, Layout, Record, as_text, names_in
-from .times import times_of
-from .words import LONGEST_WORD, Words
+from ..tables import (
+    BROKEN,
+    EVENTS,
+    IGNORED,
+    MAX_NAME_LENGTH,
+    MAX_TEXT_LENGTH,
+    OTHER,
+    SEND,
+    UNCLEAR,
+    UNUSABLE_BITS,
+    events_from_columns,
+    shorten,
+)
+from .encodings import MAX_LINE_LENGTH, TOO_LONG
+from .fields import STANDARD_LAYOUT, FieldLayout, Record, parse_process_list, to_string
+from .times import parse_times
+from .words import MAX_WORD_LENGTH, Vocabulary
 
-BATCH = 50_000
-DEEPEST = 3
-SPACES = {0xA0: " ", 0x202F: " ", 0x200B: "", 0xFEFF: ""}
-LISTS = pa.list_(pa.string())
+BATCH_SIZE = 50_000
+MAX_DEPTH = 3
+SPACE_TRANSLATION = {0xA0: " ", 0x202F: " ", 0x200B: "", 0xFEFF: ""}
+STRING_LIST = pa.list_(pa.string())
 
 
 class Skipped(NamedTuple):
@@ -33,108 +45,118 @@ Entry = tuple[int, Record | Skipped]
 """A line number and the result of parsing that line."""
 
 
-def skipped(line: str, words: Words) -> Skipped:
+def skip_line(line: str, words: Vocabulary) -> Skipped:
     """Return the `Skipped` entry for an unparsable line, with a reason if the line mentions sending or receiving."""
     if line == TOO_LONG:
-        return Skipped(f"a line of more than {LONGEST_LINE // 2**20} MiB")
-    if not line.startswith("#") and words.verb_in(line):
-        return Skipped(f"looks like an event, but has another form: {short(line.strip())}")
+        return Skipped(f"a line of more than {MAX_LINE_LENGTH // 2**20} MiB")
+    if not line.startswith("#") and words.find_verb(line):
+        return Skipped(f"looks like an event, but has another form: {shorten(line.strip())}")
     return Skipped()
 
 
-def flattened(record: Record, depth: int = DEEPEST) -> Record:
+def flatten_record(record: Record, depth: int = MAX_DEPTH) -> Record:
     """Return the record with the fields of its nested objects added as "outer.inner"."""
     if not depth or dict not in map(type, record.values()):
         return record
-    inner = [(name[:200], flattened(value, depth - 1)) for name, value in record.items() if isinstance(value, dict)]
+    inner = [
+        (name[:200], flatten_record(value, depth - 1)) for name, value in record.items() if isinstance(value, dict)
+    ]
     return record | {f"{name}.{part}": value for name, parts in inner for part, value in parts.items()}
 
 
-def table_of(entries: Iterable[Entry], layout: Layout, file: int, default: str) -> pa.Table:
+def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int, default: str) -> pa.Table:
     """Convert entries to an `EVENTS` table. `default` is the execution name for events that have none."""
     tables, rest = [EVENTS.empty_table()], iter(entries)
-    while batch := list(islice(rest, BATCH)):
+    while batch := list(islice(rest, BATCH_SIZE)):
         records = [record for _, record in batch if isinstance(record, dict)]
         columns = {
-            name: _array([record.get(name) for record in records], meaning)
+            name: _to_arrow_array([record.get(name) for record in records], meaning)
             for meaning, names in layout.fields.items()
             for name in names
         }
         lines = [line for line, record in batch if isinstance(record, dict)]
-        tables.append(normalised(pa.table(columns), lines, file, default, layout))
+        tables.append(normalise_table(pa.table(columns), lines, file, default, layout))
         if others := [(line, one.reason) for line, one in batch if isinstance(one, Skipped)]:
-            tables.append(_table_of_skipped(others, file, default))
+            tables.append(_build_skipped_rows(others, file, default))
     return pa.concat_tables(tables)
 
 
-def _table_of_skipped(lines: list[tuple[int, str | None]], file: int, default: str) -> pa.Table:
+def _build_skipped_rows(lines: list[tuple[int, str | None]], file: int, default: str) -> pa.Table:
     columns = {
         "execution": [default] * len(lines),
-        "kind": [BROKEN if reason else PASSED for _, reason in lines],
+        "kind": [BROKEN if reason else IGNORED for _, reason in lines],
         "text": [reason for _, reason in lines],
         "file": [file] * len(lines),
         "line": [line for line, _ in lines],
     }
-    return filled({name: pa.array(values, EVENTS.field(name).type) for name, values in columns.items()}, len(lines))
+    return events_from_columns(
+        {name: pa.array(values, EVENTS.field(name).type) for name, values in columns.items()}, len(lines)
+    )
 
 
-def _array(values: list[Any], meaning: str) -> pa.Array:
+def _to_arrow_array(values: list[Any], meaning: str) -> pa.Array:
     if meaning == "destinations":
-        return pa.array([_destinations(value) for value in values], LISTS)
+        return pa.array([_parse_destinations(value) for value in values], STRING_LIST)
     if meaning == "process":
         values = [None if isinstance(value, dict | list) else value for value in values]
-    texts = [value if value is None or type(value) is str else as_text(value) for value in values]
+    texts = [value if value is None or type(value) is str else to_string(value) for value in values]
     try:
         return pa.array(texts, pa.string())
     except UnicodeEncodeError:
-        return pa.array([text and _composed(text) for text in texts], pa.string())
+        return pa.array([text and _normalise_unicode(text) for text in texts], pa.string())
 
 
-def _destinations(value: Any) -> list[str | None] | None:
+def _parse_destinations(value: Any) -> list[str | None] | None:
     """Return the destination names in a value, None if it is empty, or [None] if it is unusable."""
     if value is None or (isinstance(value, str) and value.strip().lower() in ("", "-", "n/a", "null", "none")):
         return None
-    names = names_in(value)
-    return [None] if names is None else [_composed(name) for name in names]
+    names = parse_process_list(value)
+    return [None] if names is None else [_normalise_unicode(name) for name in names]
 
 
-def _composed(text: str) -> str:
+def _normalise_unicode(text: str) -> str:
     """Return an encodable string with a single representation for each accent and space."""
     if text.isascii():
         return text
-    text = text.encode(errors="backslashreplace").decode().translate(SPACES)
-    return normalize("NFC", text) if len(text) <= LONGEST_TEXT else text
+    text = text.encode(errors="backslashreplace").decode().translate(SPACE_TRANSLATION)
+    return normalize("NFC", text) if len(text) <= MAX_TEXT_LENGTH else text
 
 
-def normalised(table: pa.Table, lines: Any, file: int, default: str, layout: Layout = STANDARD) -> pa.Table:
+def normalise_table(
+    table: pa.Table, lines: Any, file: int, default: str, layout: FieldLayout = STANDARD_LAYOUT
+) -> pa.Table:
     """Convert a table of the fields of `layout` (any may be missing) to `EVENTS`; `lines` numbers its rows."""
     rows = table.num_rows
     if not rows:
         return EVENTS.empty_table()
 
-    def column(meaning: str, convert: Any = _trimmed) -> pa.ChunkedArray:
+    def column(meaning: str, convert: Any = _to_trimmed_strings) -> pa.ChunkedArray:
         found = [convert(table[name]) for name in layout.fields.get(meaning, ()) if name in table.column_names]
         return pc.coalesce(*found) if found else convert(pa.chunked_array([pa.nulls(rows, pa.string())]))
 
     word, message, clock, sender = column("kind"), column("message"), column("clock"), column("sender")
-    kind = _kinds(word, layout.words)
-    has_id, has_clock, is_message = _valid(message), _valid(clock), (kind > OTHER) & (kind != UNCLEAR)
-    dests, bad_dests = _usable(column("destinations", _lists))
+    kind = _to_kinds(word, layout.words)
+    has_id, has_clock, is_message = _valid_mask(message), _valid_mask(clock), (kind > OTHER) & (kind != UNCLEAR)
+    dests, bad_dests = _drop_unusable_lists(column("destinations", _to_destination_lists))
     process = column("process")
-    if layout.seen("sender") and layout.seen("destinations") and not layout.seen("process"):
+    if (
+        layout.sampled_fields("sender")
+        and layout.sampled_fields("destinations")
+        and not layout.sampled_fields("process")
+    ):
         process = pc.if_else(is_message & (kind != SEND), pc.binary_join(dests, ","), sender)
     if layout.process:
         process = pc.fill_null(process, layout.process)
-    execution, time = pc.fill_null(column("execution"), default), column("time", _times)
-    bad_time = _valid(column("time")) & ~_valid(time) if time.null_count else False
+    execution, time = pc.fill_null(column("execution"), default), column("time", _to_times)
+    bad_time = _valid_mask(column("time")) & ~_valid_mask(time) if time.null_count else False
     longest = pc.max_element_wise(*map(pc.utf8_length, (process, message, execution))).to_numpy()
-    text = pc.utf8_slice_codeunits(column("text"), 0, LONGEST_TEXT)
+    text = pc.utf8_slice_codeunits(column("text"), 0, MAX_TEXT_LENGTH)
     kind[~has_id & (has_clock | (kind == UNCLEAR))] = OTHER
-    kind[~_valid(process) & ~has_clock & ((kind == OTHER) | ~_valid(word))] = PASSED
+    kind[~_valid_mask(process) & ~has_clock & ((kind == OTHER) | ~_valid_mask(word))] = IGNORED
     for is_wrong, why in (
-        (~_valid(process), "no process (host) is named"),
+        (~_valid_mask(process), "no process (host) is named"),
         (is_message & ~has_id & ~has_clock, "no message id"),
-        (longest > LONGEST_NAME, f"a name of more than {LONGEST_NAME} characters"),
+        (longest > MAX_NAME_LENGTH, f"a name of more than {MAX_NAME_LENGTH} characters"),
     ):
         if (is_broken := is_wrong & (kind >= OTHER)).any():
             kind[is_broken] = BROKEN
@@ -154,59 +176,63 @@ def normalised(table: pa.Table, lines: Any, file: int, default: str, layout: Lay
         "sender": sender,
         "channel": pc.coalesce(pc.binary_join_element_wise(channel, partition, "/"), channel, partition),
         "name": column("name"),
-        "word": pc.utf8_slice_codeunits(pc.if_else((kind == OTHER) | (kind == UNCLEAR), word, None), 0, LONGEST_WORD),
-        "unusable": pa.array(bad_time * OPTIONAL["time"] + bad_dests * OPTIONAL["destinations"], pa.int8()),
+        "word": pc.utf8_slice_codeunits(
+            pc.if_else((kind == OTHER) | (kind == UNCLEAR), word, None), 0, MAX_WORD_LENGTH
+        ),
+        "unusable": pa.array(bad_time * UNUSABLE_BITS["time"] + bad_dests * UNUSABLE_BITS["destinations"], pa.int8()),
     }
     nulls = pa.nulls(rows, pa.string())  # the empty columns share their memory
     empty = {name: nulls for name, one in columns.items() if one.null_count == rows and one.type == pa.string()}
-    return filled(columns | empty, rows)
+    return events_from_columns(columns | empty, rows)
 
 
-def _valid(column: pa.ChunkedArray) -> Any:
+def _valid_mask(column: pa.ChunkedArray) -> Any:
     return pc.is_valid(column).to_numpy(zero_copy_only=False)
 
 
-def _trimmed(column: pa.ChunkedArray) -> pa.ChunkedArray:
+def _to_trimmed_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
     """Convert any column to strings without surrounding spaces. Empty strings become null."""
     if pa.types.is_nested(column.type):
         values = [dict(v) if v and pa.types.is_map(column.type) else v for v in column.to_pylist()]
         known = [{k: n for k, n in v.items() if n is not None} if isinstance(v, dict) else v for v in values]
-        column = pa.chunked_array([_array(known, "text")])
+        column = pa.chunked_array([_to_arrow_array(known, "text")])
     if column.null_count == len(column) or pa.types.is_integer(column.type):
         return column.cast(pa.string())
     texts = pc.utf8_trim_whitespace(column.cast(pa.string()))
     if not pc.all(pc.string_is_ascii(texts)).as_py():
-        texts = pa.chunked_array([pa.array([text and _composed(text) for text in texts.to_pylist()], pa.string())])
+        texts = pa.chunked_array(
+            [pa.array([text and _normalise_unicode(text) for text in texts.to_pylist()], pa.string())]
+        )
     is_empty = pc.equal(texts, "")
     return pc.if_else(is_empty, None, texts) if pc.any(is_empty).as_py() else texts
 
 
-def _times(column: pa.ChunkedArray) -> pa.ChunkedArray:
+def _to_times(column: pa.ChunkedArray) -> pa.ChunkedArray:
     tests = (pa.types.is_integer, pa.types.is_floating, pa.types.is_timestamp)
-    return times_of(column if any(test(column.type) for test in tests) else _trimmed(column))
+    return parse_times(column if any(test(column.type) for test in tests) else _to_trimmed_strings(column))
 
 
-def _lists(column: pa.ChunkedArray) -> pa.ChunkedArray:
+def _to_destination_lists(column: pa.ChunkedArray) -> pa.ChunkedArray:
     is_list = pa.types.is_list(column.type) or pa.types.is_large_list(column.type)
     if is_list and not pa.types.is_nested(column.type.value_type):
-        return column.cast(LISTS)
+        return column.cast(STRING_LIST)
     if pa.types.is_nested(column.type):
-        return pa.chunked_array([_array(column.to_pylist(), "destinations")])
-    texts = _trimmed(column)
+        return pa.chunked_array([_to_arrow_array(column.to_pylist(), "destinations")])
+    texts = _to_trimmed_strings(column)
     distinct = pc.unique(texts)
-    return pc.take(_array(distinct.to_pylist(), "destinations"), pc.index_in(texts, distinct))
+    return pc.take(_to_arrow_array(distinct.to_pylist(), "destinations"), pc.index_in(texts, distinct))
 
 
-def _usable(lists: pa.ChunkedArray) -> tuple[pa.ChunkedArray, Any]:
+def _drop_unusable_lists(lists: pa.ChunkedArray) -> tuple[pa.ChunkedArray, Any]:
     """Replace each list that contains a null by null. Return the column, and a mask of the replaced rows."""
     is_bad, names = np.zeros(len(lists), bool), pc.list_flatten(lists)
     if not names.null_count:
         return lists, is_bad
-    is_bad[pc.list_parent_indices(lists).to_numpy()[~_valid(names)]] = True
+    is_bad[pc.list_parent_indices(lists).to_numpy()[~_valid_mask(names)]] = True
     return lists.take(pa.array(np.arange(len(lists)), mask=is_bad)), is_bad
 
 
-def _kinds(column: pa.ChunkedArray, words: Words) -> Any:
+def _to_kinds(column: pa.ChunkedArray, words: Vocabulary) -> Any:
     distinct = pc.unique(column)
     kinds = [None if word is None else words.kind(word) for word in distinct.to_pylist()]
     return np.array([UNCLEAR if k is None else k for k in kinds], np.int8)[pc.index_in(column, distinct).to_numpy()]

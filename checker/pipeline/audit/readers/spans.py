@@ -15,10 +15,10 @@ from typing import Any, NamedTuple
 
 from ....errors import EnvironmentProblem
 from .fields import Record
-from .json_documents import values
+from .json_documents import read_json_values
 from .records import Entry, Skipped
 
-SIGN = re.compile(r'"(?:resourceSpans|scopeSpans)"\s*+:|"kind":\s*+"SpanKind\.')
+SPANS_MARKER = re.compile(r'"(?:resourceSpans|scopeSpans)"\s*+:|"kind":\s*+"SpanKind\.')
 
 
 class Span(NamedTuple):
@@ -43,30 +43,30 @@ class Span(NamedTuple):
         return str(self.attributes.get("messaging.operation.type") or self.attributes.get("messaging.operation") or "")
 
 
-def entries(path: Path) -> Iterator[Entry]:
+def read_entries(path: Path) -> Iterator[Entry]:
     """Yield the events that the spans in a file represent. Raises EnvironmentProblem."""
     spans: dict[tuple[str, int], Span] = {}  # an exporter that retries writes a span twice
-    for line, value in values(path):
+    for line, value in read_json_values(path):
         try:
-            spans |= {(span.id, span.start): span for span in _spans(value)}
+            spans |= {(span.id, span.start): span for span in _parse_spans(value)}
         except (KeyError, TypeError, AttributeError, ValueError, OverflowError) as error:
             cause = f"the field {error} is missing" if isinstance(error, KeyError) else "a field has the wrong type"
             raise EnvironmentProblem(f"{path}:{line}: not spans of OpenTelemetry: {cause}") from None
     by_id = {span.id: span for span in spans.values()}
     instances = Counter(name for name, _ in {span.service for span in spans.values()})
-    sources = {key: _sources(span, by_id) for key, span in spans.items()}
+    sources = {key: _consumed_span_ids(span, by_id) for key, span in spans.items()}
     consumed = {id for ids in sources.values() for id in ids}
-    for place, span in enumerate(sorted(spans.values(), key=lambda span: span.start), 1):
+    for position, span in enumerate(sorted(spans.values(), key=lambda span: span.start), 1):
         process = "/".join(span.service) if instances[span.service[0]] > 1 else span.service[0]
-        taking = "receive" if span.operation == "receive" else "deliver"
-        events: list[Record] = [{"kind": taking, "message": id} for id in sources[span.id, span.start]]
+        receipt_kind = "receive" if span.operation == "receive" else "deliver"
+        events: list[Record] = [{"kind": receipt_kind, "message": id} for id in sources[span.id, span.start]]
         if span.kind.endswith(("4", "PRODUCER")) or span.id in consumed:
-            events.append({"kind": "send", "message": span.id, "name": _name(span)})
-        if not events and _is_consumer(span) and not span.parent and taking == "deliver":
-            yield place, Skipped("a consumer span with neither a link nor a parent")
+            events.append({"kind": "send", "message": span.id, "name": _message_name(span)})
+        if not events and _is_consumer(span) and not span.parent and receipt_kind == "deliver":
+            yield position, Skipped("a consumer span with neither a link nor a parent")
             continue
         for event in events or [{"kind": "other"}]:
-            yield place, {"process": process, "time": span.start / 1e9, "text": span.name, **event}
+            yield position, {"process": process, "time": span.start / 1e9, "text": span.name, **event}
 
 
 def _is_consumer(span: Span) -> bool:
@@ -74,7 +74,7 @@ def _is_consumer(span: Span) -> bool:
     return by_kind or span.operation in ("receive", "process", "deliver")
 
 
-def _sources(span: Span, by_id: dict[str, Span]) -> list[str]:
+def _consumed_span_ids(span: Span, by_id: dict[str, Span]) -> list[str]:
     """Return the ids of the spans whose messages this span receives."""
 
     def is_message(id: str) -> bool:
@@ -86,13 +86,13 @@ def _sources(span: Span, by_id: dict[str, Span]) -> list[str]:
     return [] if span.operation == "settle" else foreign
 
 
-def _name(span: Span) -> str:
+def _message_name(span: Span) -> str:
     topic = span.attributes.get("messaging.destination.name") or span.attributes.get("messaging.destination")
     id = span.attributes.get("messaging.message.id") or span.attributes.get("messaging.message_id")
     return f"{topic or ''} {id}" if id else f"{topic or span.name} {span.id[-8:]}"
 
 
-def _spans(value: Any) -> Iterator[Span]:
+def _parse_spans(value: Any) -> Iterator[Span]:
     if "context" in value:
         yield Span(
             round(datetime.fromisoformat(value["start_time"]).timestamp() * 1e6) * 1000,
@@ -103,16 +103,18 @@ def _spans(value: Any) -> Iterator[Span]:
         return
     for resource in value.get("batches") or value["resourceSpans"]:
         service = {
-            k: v for k, v in _attributes(resource["resource"]).items() if k in ("service.name", "service.instance.id")
+            k: v
+            for k, v in _parse_attributes(resource["resource"]).items()
+            if k in ("service.name", "service.instance.id")
         }
         for scope in resource.get("scopeSpans") or resource.get("instrumentationLibrarySpans") or ():
             for span in scope.get("spans") or ():
                 yield Span(
                     int(span["startTimeUnixNano"]) % 2**64, str(span["spanId"]), str(span.get("parentSpanId") or ""),
                     [str(link["spanId"]) for link in span.get("links") or ()], str(span.get("kind")),
-                    str(span.get("name", "")), _attributes(span) | service,
+                    str(span.get("name", "")), _parse_attributes(span) | service,
                 )  # fmt: skip
 
 
-def _attributes(holder: Any) -> Record:
+def _parse_attributes(holder: Any) -> Record:
     return {one["key"]: next(iter(one.get("value", {}).values()), None) for one in holder.get("attributes") or ()}

@@ -10,18 +10,18 @@ from functools import lru_cache
 import pyarrow as pa
 import pyarrow.compute as pc
 
-LONGEST = 64
-_OF_DAY = re.compile(
+MAX_LENGTH = 64
+_TIME_OF_DAY = re.compile(
     r"T?(\d{1,2}):(\d\d)(?::(\d\d(?:[.,]\d+)?))?\s?(?:([AP])\.?M\.?)?\s?(?:Z|UTC|GMT)?(?:([+-])(\d\d):?(\d\d)?)?", re.I
 )
-_GROUPED = re.compile(r"[+-]?\d{1,3}([.,])\d{3}(?:[.,]\d++)++")
-_DATES = ("%Y %m %d", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%B %d %Y", "%a %d %b %Y", "%a %b %d %Y", "%d %b %y")
+_GROUPED_NUMBER = re.compile(r"[+-]?\d{1,3}([.,])\d{3}(?:[.,]\d++)++")
+_DATE_FORMATS = ("%Y %m %d", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%B %d %Y", "%a %d %b %Y", "%a %b %d %Y", "%d %b %y")
 
 
-def times_of(column: pa.ChunkedArray) -> pa.ChunkedArray:
+def parse_times(column: pa.ChunkedArray) -> pa.ChunkedArray:
     """Convert a column of numbers, timestamps or strings to finite float64 values; unparsable values become null."""
     if pa.types.is_string(column.type):
-        column = _from_texts(column)
+        column = _parse_strings(column)
     if pa.types.is_timestamp(column.type):
         micros = column.cast(pa.timestamp("us"), safe=False).cast(pa.int64())
         return pc.divide(micros.cast(pa.float64(), safe=False), 1e6)
@@ -29,58 +29,60 @@ def times_of(column: pa.ChunkedArray) -> pa.ChunkedArray:
     return pc.if_else(pc.less(pc.abs(numbers), 1e200), numbers, None)
 
 
-def _from_texts(column: pa.ChunkedArray) -> pa.ChunkedArray:
-    for kind in (pa.float64(), pa.timestamp("ns", "UTC"), pa.timestamp("ns")):
+def _parse_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
+    for arrow_type in (pa.float64(), pa.timestamp("ns", "UTC"), pa.timestamp("ns")):
         with suppress(pa.ArrowInvalid):
-            column.slice(0, 20).cast(kind)  # a cast that fails is slow, so a few values go first
-            return column.cast(kind)
+            column.slice(0, 20).cast(arrow_type)  # a cast that fails is slow, so a few values go first
+            return column.cast(arrow_type)
     texts = pc.fill_null(column, "").to_pylist()
-    thousands = _thousands(texts)
-    readings = [[_time(text, order, thousands) if text else None for text in texts] for order in ("%d %m", "%m %d")]
-    return pa.chunked_array([pa.array(min(readings, key=_spread), pa.float64())])
+    thousands = _detect_thousands_separator(texts)
+    candidates = [
+        [_parse_time(text, order, thousands) if text else None for text in texts] for order in ("%d %m", "%m %d")
+    ]
+    return pa.chunked_array([pa.array(min(candidates, key=_date_order_key), pa.float64())])
 
 
-def _spread(times: list[float | None]) -> tuple[int, float]:
+def _date_order_key(times: list[float | None]) -> tuple[int, float]:
     """Rank the two interpretations of 01/02/2024: more parsed values win, then the shorter time span."""
     known = [time for time in times if time is not None]
     return -len(known), max(known, default=0) - min(known, default=0)
 
 
-def _time(text: str, order: str, thousands: str) -> float | None:
-    if len(text) > LONGEST:
+def _parse_time(text: str, date_order: str, thousands: str) -> float | None:
+    if len(text) > MAX_LENGTH:
         return None
-    found = _OF_DAY.search(text)
+    found = _TIME_OF_DAY.search(text)
     if found is None:
-        number = _number(text, thousands)
-        return _midnight(text, order) if number is None else number
+        number = _parse_number(text, thousands)
+        return _parse_date(text, date_order) if number is None else number
     hour, minute, second, half, sign, zone_hours, zone_minutes = found.groups()
     date = f"{text[: found.start()]} {text[found.end() :]}".strip()
-    day = _midnight(date, order) if date else 0.0
+    day = _parse_date(date, date_order) if date else 0.0
     hours = int(hour) % 12 + 12 * (half in "Pp") if half else int(hour)
     zone = int(f"{sign}1") * (60 * int(zone_hours) + int(zone_minutes or 0)) if sign else 0
     seconds = 3600 * hours + 60 * (int(minute) - zone) + float((second or "0").replace(",", "."))
     return None if day is None else day + seconds
 
 
-def _number(text: str, thousands: str) -> float | None:
+def _parse_number(text: str, thousands: str) -> float | None:
     try:
         return float(re.sub(r"[\s'’]", "", text).replace("−", "-").replace(thousands, "").replace(",", "."))
     except ValueError:
         return None
 
 
-def _thousands(texts: list[str]) -> str:
+def _detect_thousands_separator(texts: list[str]) -> str:
     """Infer the separator from a value such as 1,234.5 or 1.234.567. Without one, a comma is a decimal comma."""
-    marks = (found[1] for text in texts if (found := _GROUPED.fullmatch(text[:LONGEST])))
+    marks = (found[1] for text in texts if (found := _GROUPED_NUMBER.fullmatch(text[:MAX_LENGTH])))
     return next(marks, "")
 
 
 @lru_cache(1024)
-def _midnight(date: str, order: str) -> float | None:
+def _parse_date(date: str, date_order: str) -> float | None:
     parts = re.findall(r"\d+|[A-Za-z]+", date)
     if len(parts) == 2:  # syslog leaves the year out
         parts.append("2000")
-    for form in (*_DATES, f"{order} %Y", f"{order} %y") if 3 <= len(parts) <= 4 else ():
+    for form in (*_DATE_FORMATS, f"{date_order} %Y", f"{date_order} %y") if 3 <= len(parts) <= 4 else ():
         with suppress(ValueError):
             return datetime.strptime(" ".join(parts), form).replace(tzinfo=UTC).timestamp()
     return None

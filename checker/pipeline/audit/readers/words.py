@@ -15,50 +15,50 @@ _VERBS = {
     RECEIVE: "receive recieve receipt reception recv recvd rcv rcvd rec rx arrive arrival got",
     DELIVER: "deliver delivery dlv consume handle",
 }
-_PARTS = re.compile(r"[A-Z]?[a-z]++|[A-Z]++")
-LONGEST_WORD = 60
-MOST_PARTS = 4
-LOOKED_AT = 2000
+_WORD_PARTS = re.compile(r"[A-Z]?[a-z]++|[A-Z]++")
+MAX_WORD_LENGTH = 60
+MAX_WORD_PARTS = 4
+MAX_SCANNED_LENGTH = 2000
 """The number of characters at the start of a line that are searched for a verb."""
 
 
-def _tenses(verbs: str) -> set[str]:
+def _inflect(verbs: str) -> set[str]:
     stems = {stem for verb in verbs.split() for stem in (verb.removesuffix("e"), verb + verb[-1])}
     plain = {verb + ending for verb in verbs.split() for ending in ("", "s")}
     return plain | {stem + ending for stem in stems for ending in ("es", "ed", "ing")}
 
 
-VERBS = {form: kind for kind, verbs in _VERBS.items() for form in _tenses(verbs)}
-ACKNOWLEDGEMENTS = _tenses("ack nack acknowledge acknowledgement acknowledgment")
-LOCAL = _tenses("other local internal buffer hold held wait")
-NEGATIONS = _tenses("not no cannot fail failure error drop retry timeout skip reject attempt duplicate delay defer")
+VERBS = {form: kind for kind, verbs in _VERBS.items() for form in _inflect(verbs)}
+ACKNOWLEDGEMENTS = _inflect("ack nack acknowledge acknowledgement acknowledgment")
+LOCAL_WORDS = _inflect("other local internal buffer hold held wait")
+NEGATIONS = _inflect("not no cannot fail failure error drop retry timeout skip reject attempt duplicate delay defer")
 
 
 @dataclass(frozen=True)
-class Words:
+class Vocabulary:
     """The built-in verbs and the user's. `custom` maps each of the user's words, in lower case, to its event kind."""
 
-    given: Mapping[str, int] = field(default_factory=dict)
+    custom: Mapping[str, int] = field(default_factory=dict)
 
     def kind(self, word: str) -> int | None:
         """Return the event kind of a word such as "PUBLISHED", "msg_recv" or "MessageSent"; None if it is unknown."""
         word = word.strip()
-        if self.given and word.lower() in self.given:
-            return self.given[word.lower()]
-        return _known(normalize("NFKC", word)) if len(word) <= LONGEST_WORD else None
+        if self.custom and word.lower() in self.custom:
+            return self.custom[word.lower()]
+        return _builtin_kind(normalize("NFKC", word)) if len(word) <= MAX_WORD_LENGTH else None
 
-    def verb_in(self, text: str) -> str | None:
+    def find_verb(self, text: str) -> str | None:
         """Return the first word of `text` that means send, receive or deliver, in lower case; None if there is none."""
-        found = (word.lower() for word in _PARTS.findall(text[:LOOKED_AT]))
-        return next((word for word in found if self.given.get(word, VERBS.get(word))), None)
+        found = (word.lower() for word in _WORD_PARTS.findall(text[:MAX_SCANNED_LENGTH]))
+        return next((word for word in found if self.custom.get(word, VERBS.get(word))), None)
 
 
 @lru_cache(4096)
-def _known(word: str) -> int | None:
+def _builtin_kind(word: str) -> int | None:
     if word.lower() in VERBS:
         return VERBS[word.lower()]
-    parts = {part.lower() for part in _PARTS.findall(word)}
-    if parts & ACKNOWLEDGEMENTS or word.lower() in LOCAL:
+    parts = {part.lower() for part in _WORD_PARTS.findall(word)}
+    if parts & ACKNOWLEDGEMENTS or word.lower() in LOCAL_WORDS:
         return OTHER
     kinds = {VERBS[part] for part in parts if part in VERBS}
-    return kinds.pop() if len(kinds) == 1 and len(parts) <= MOST_PARTS and not parts & NEGATIONS else None
+    return kinds.pop() if len(kinds) == 1 and len(parts) <= MAX_WORD_PARTS and not parts & NEGATIONS else None

@@ -10,7 +10,7 @@ from precede.models.catalog import CATALOG
 from ....errors import UsageError
 from ....loading import LoadedModel, load_model
 
-MOST_MODELS = 8
+MAX_MODELS = 8
 """The number of colours that the plot has."""
 
 
@@ -19,12 +19,12 @@ def load_candidates(names: Sequence[str]) -> dict[str, LoadedModel]:
 
     Raises UsageError or SpecificationError, as `load_model` does.
     """
-    if len(names) > MOST_MODELS:
-        raise UsageError(f"{len(names)} models: compare at most {MOST_MODELS} at a time")
-    return {name: _loaded(name) for name in names}
+    if len(names) > MAX_MODELS:
+        raise UsageError(f"{len(names)} models: compare at most {MAX_MODELS} at a time")
+    return {name: _load_candidate(name) for name in names}
 
 
-def _loaded(name: str) -> LoadedModel:
+def _load_candidate(name: str) -> LoadedModel:
     path, colon, rest = name.rpartition(":")
     model, *choices = rest.split("+")
     loaded = load_model(path + colon + model, [c for c in choices if "=" not in c], [c for c in choices if "=" in c])
@@ -33,7 +33,7 @@ def _loaded(name: str) -> LoadedModel:
     return loaded
 
 
-def common_load(models: dict[str, LoadedModel], asked: str | None) -> str:
+def choose_load(models: dict[str, LoadedModel], requested: str | None) -> str:
     """Return the requested load; by default unicast, or broadcast if a model needs it. Raises UsageError."""
     only = {loaded.model.load: name for name, loaded in models.items() if loaded.model.load in ("unicast", "broadcast")}
     if len(only) > 1:
@@ -41,18 +41,18 @@ def common_load(models: dict[str, LoadedModel], asked: str | None) -> str:
             f"{only['unicast']} is made for unicast and {only['broadcast']} for broadcast: no load suits both"
         )
     for load, name in only.items():
-        if asked not in (None, load):
+        if requested not in (None, load):
             raise UsageError(f"{name} is made for {load}: give --load {load}, or leave {name} out")
-    return asked or next(iter(only), "unicast")
+    return requested or next(iter(only), "unicast")
 
 
-def common_channel(models: dict[str, LoadedModel], asked: str | None) -> str:
+def choose_channel(models: dict[str, LoadedModel], requested: str | None) -> str:
     """Return the requested channel; by default unordered, or fifo if a model needs it. Raises UsageError."""
     for name, loaded in models.items():
         if loaded.model.channel == "rendezvous":
             raise UsageError(f"{name} is made for rendezvous, which cannot be simulated with delays")
         if loaded.model.channel != "unordered":
-            if asked == "unordered":
+            if requested == "unordered":
                 raise UsageError(f"{name} is made for fifo channels: give --channel fifo, or leave {name} out")
-            asked = "fifo"
-    return asked or "unordered"
+            requested = "fifo"
+    return requested or "unordered"

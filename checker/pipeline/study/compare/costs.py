@@ -11,13 +11,13 @@ from ..workload import Floats, Schedule, Workload
 
 NUMBER_BYTES = 4
 """The bytes counted for one number in a state."""
-MOMENTS = 8
+MEMORY_SAMPLES = 8
 """How many times a run measures memory."""
-SAMPLED = 32
+MAX_SAMPLED_PROCESSES = 32
 """The most processes whose states one memory sample measures."""
 
 
-class Run(NamedTuple):
+class RunMeasurements(NamedTuple):
     """A finished run. `transmitted`: when each copy left its sender (-1: never). `memory`: mean bytes per process at
     each sample. `counts`: the `VIOLATION_COUNTS` (None: not counted). `seconds`: CPU time, if measured."""
 
@@ -36,24 +36,26 @@ def measured_messages(schedule: Schedule, load: Workload) -> range:
     return range(int(schedule.message[first]), int(schedule.message[last]) + 1)
 
 
-def moments(messages: range) -> list[int]:
+def choose_memory_samples(messages: range) -> list[int]:
     """Return evenly spaced messages; memory is measured just before each is sent."""
-    return sorted({messages[(2 * k + 1) * len(messages) // (2 * MOMENTS)] for k in range(MOMENTS)})
+    return sorted({messages[(2 * k + 1) * len(messages) // (2 * MEMORY_SAMPLES)] for k in range(MEMORY_SAMPLES)})
 
 
-def sampled(processes: int, m: int) -> list[int]:
+def sample_processes(processes: int, m: int) -> list[int]:
     """Return the processes (from 0) whose states are measured before the send of message `m`."""
-    return list(map(int, np.random.default_rng(m).permutation(processes)[:SAMPLED]))
+    return list(map(int, np.random.default_rng(m).permutation(processes)[:MAX_SAMPLED_PROCESSES]))
 
 
-def costs(schedule: Schedule, messages: range, run: Run) -> dict[str, Any]:
+def compute_metrics(schedule: Schedule, messages: range, run: RunMeasurements) -> dict[str, Any]:
     """Return the metrics of the measured messages, None where undefined. `formats.STUDY_COMPARISON` describes them."""
     middle = messages[len(messages) // 2]
-    halves = [_traffic(schedule, half, run) for half in (range(messages.start, middle), range(middle, messages.stop))]
+    halves = [
+        _traffic_metrics(schedule, half, run) for half in (range(messages.start, middle), range(middle, messages.stop))
+    ]
     early, late = halves
     growth = [late[name] / early[name] for name in ("bytes", "latency") if early[name] and late[name]]
     return {
-        **_traffic(schedule, messages, run),
+        **_traffic_metrics(schedule, messages, run),
         "memory": float(np.mean(run.memory)) if run.memory else None,
         "processor_seconds": None if run.seconds is None else run.seconds / len(schedule.dest),
         "growth": max(growth, default=None),
@@ -64,7 +66,7 @@ def costs(schedule: Schedule, messages: range, run: Run) -> dict[str, Any]:
     }
 
 
-def _traffic(schedule: Schedule, messages: range, run: Run) -> dict[str, Any]:
+def _traffic_metrics(schedule: Schedule, messages: range, run: RunMeasurements) -> dict[str, Any]:
     """Return the latency of `messages`, and the bytes and packets per copy that left while they were being sent."""
     found: dict[str, Any] = dict.fromkeys(("bytes", "packets", "latency", "latency_99"))
     if not messages:

@@ -33,9 +33,9 @@ def figure_of(points: Sequence[Point], caption: Sequence[str]) -> dict[str, byte
     models = list(dict.fromkeys(point.model for point in points))
     delays = sorted({point.delay for point in points})
     if len({point.processes for point in points}) == 1 and len(delays) > 1:
-        along, rows = "delay", {f"{points[0].processes} processes": list(points)}
+        x_field, rows = "delay", {f"{points[0].processes} processes": list(points)}
     else:
-        along, rows = "processes", {f"mean delay {d:g} s": [p for p in points if p.delay == d] for d in delays}
+        x_field, rows = "processes", {f"mean delay {d:g} s": [p for p in points if p.delay == d] for d in delays}
     if any(point.is_growing for point in points):
         caption = [*caption, "Hollow marks: bytes or latency were still growing when the measurement ended."]
     with mpl.rc_context(STYLE):
@@ -44,8 +44,8 @@ def figure_of(points: Sequence[Point], caption: Sequence[str]) -> dict[str, byte
         for panels, (title, row) in zip(grid, rows.items(), strict=True):
             panels[0].set_ylabel(title, fontweight="bold")
             for axes, name in zip(panels, PANELS, strict=True):
-                _draw_panel(axes, [point for point in row if name in point.means], name, along, models)
-        wrong = {point.model for point in points if point.is_wrong}
+                _draw_panel(axes, [point for point in row if name in point.means], name, x_field, models)
+        wrong = {point.model for point in points if point.has_violations}
         labels = [f" {model}" + " (violated)" * (model in wrong) for model in models]
         lines = [Line2D([], [], **style_of(model, models)) for model in models]
         canvas.legend(lines, labels, loc="outside upper center", ncols=3, frameon=False)
@@ -56,24 +56,24 @@ def figure_of(points: Sequence[Point], caption: Sequence[str]) -> dict[str, byte
     return {"svg": svg.getvalue(), "png": png.getvalue()}
 
 
-def _draw_panel(axes: Axes, points: Sequence[Point], name: str, along: str, models: list[str]) -> None:
+def _draw_panel(axes: Axes, points: Sequence[Point], name: str, x_field: str, models: list[str]) -> None:
     axes.set_title(PANELS[name], fontsize=10)
     if not points:
         axes.text(0.5, 0.5, "not measured", ha="center")
         axes.set(xticks=[], yticks=[])
         return
-    for place, model in enumerate(models):
+    for index, model in enumerate(models):
         own = [point for point in points if point.model == model]
-        style: Any = style_of(model, models) | {"markersize": 8 - 0.6 * place}  # equal values stay visible
-        axes.plot([getattr(p, along) for p in own], [p.means[name].mean for p in own], **(style | {"marker": ""}))
+        style: Any = style_of(model, models) | {"markersize": 8 - 0.6 * index}  # equal values stay visible
+        axes.plot([getattr(p, x_field) for p in own], [p.means[name].mean for p in own], **(style | {"marker": ""}))
         for point in own:
             mean, fill = point.means[name], "white" if point.is_growing else None
-            axes.errorbar(getattr(point, along), mean.mean, mean.high - mean.mean, capsize=2, mfc=fill, **style)
-    places = sorted({getattr(point, along) for point in points})
-    if places[0] > 0:
+            axes.errorbar(getattr(point, x_field), mean.mean, mean.high - mean.mean, capsize=2, mfc=fill, **style)
+    ticks = sorted({getattr(point, x_field) for point in points})
+    if ticks[0] > 0:
         axes.set_xscale("log")
-    axes.set_xticks(places, [f"{x:g}" for x in places])
-    axes.set_xlabel("processes" if along == "processes" else "mean delay, s")
+    axes.set_xticks(ticks, [f"{x:g}" for x in ticks])
+    axes.set_xlabel("processes" if x_field == "processes" else "mean delay, s")
     least, *_, most = sorted(2 * [point.means[name].mean for point in points])
     if most > 10 * least > 0:
         axes.set_yscale("log")

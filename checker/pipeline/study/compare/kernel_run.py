@@ -15,11 +15,11 @@ from ....loading import LoadedModel
 from ..kernels import simulate
 from ..outcome import COUNTS
 from ..workload import Schedule
-from .costs import NUMBER_BYTES, Run, sampled
-from .model_run import numbers_in
+from .costs import NUMBER_BYTES, RunMeasurements, sample_processes
+from .model_run import count_numbers
 
-KERNEL_OF = {"rst": "rst", "ks": "ks", "jang": "jang", "gk": "gk", "sa": "sa", "sa-mixed": "sa"}
-LISTS = ("ks", "jang")
+KERNEL_BY_MODEL = {"rst": "rst", "ks": "ks", "jang": "jang", "gk": "gk", "sa": "sa", "sa-mixed": "sa"}
+VARIABLE_SIZE_KERNELS = ("ks", "jang")
 """The kernels whose states vary in size."""
 MOST_MATRICES = 100
 """The most processes for which RST is simulated. Beyond that, its matrices in transit take gigabytes, so Jang's kernel
@@ -28,26 +28,30 @@ PAUSE_EVENTS = 2000
 """The kernel returns to Python after this many events, to show progress and to notice Ctrl-C."""
 
 
-def is_compiled(loaded: LoadedModel, channel: str) -> bool:
+def has_kernel(loaded: LoadedModel, channel: str) -> bool:
     """Return whether a kernel implements this model with its readings and parameters."""
-    if not loaded.built_in or loaded.name not in KERNEL_OF:
+    if not loaded.built_in or loaded.name not in KERNEL_BY_MODEL:
         return False
     if any(loaded.readings[id] != field.default for id, (field, _) in loaded.model.readings().items()):
         return False
     return channel == "unordered" if isinstance(loaded.model, SA) else not loaded.settings
 
 
-def kernel_run(loaded: LoadedModel, schedule: Schedule, moments: list[int], on_share: Callable[[float], None]) -> Run:
+def run_kernel(
+    loaded: LoadedModel, schedule: Schedule, memory_samples: list[int], on_progress: Callable[[float], None]
+) -> RunMeasurements:
     """Run the kernel of a model. The other arguments are those of `MeasuredSimulation`."""
-    name, n, model = KERNEL_OF[loaded.name], schedule.processes, loaded.model
-    place_of = np.flatnonzero(schedule.events >= 0)
-    message_at = {int(place_of[m]): m for m in moments}
-    numbers: dict[int, float] = dict.fromkeys(moments, numbers_in(model.start(1, n)))
+    name, n, model = KERNEL_BY_MODEL[loaded.name], schedule.processes, loaded.model
+    send_index = np.flatnonzero(schedule.events >= 0)
+    message_at = {int(send_index[m]): m for m in memory_samples}
+    numbers: dict[int, float] = dict.fromkeys(memory_samples, count_numbers(model.start(1, n)))
 
-    def on_pause(place: int, state: Any) -> None:
-        on_share(place / len(schedule.events))
-        if name in LISTS and place in message_at:
-            numbers[message_at[place]] = fmean(_numbers(state[0], p, n) for p in sampled(n, message_at[place]))
+    def on_pause(index: int, state: Any) -> None:
+        on_progress(index / len(schedule.events))
+        if name in VARIABLE_SIZE_KERNELS and index in message_at:
+            numbers[message_at[index]] = fmean(
+                _count_state_numbers(state[0], p, n) for p in sample_processes(n, message_at[index])
+            )
 
     is_derived = name == "rst" and n > MOST_MATRICES
     if isinstance(model, SA):
@@ -58,14 +62,14 @@ def kernel_run(loaded: LoadedModel, schedule: Schedule, moments: list[int], on_s
     if is_derived:
         outcome = replace(outcome, bytes=np.full_like(outcome.bytes, 4 * n * n))
     memory = []
-    for m in moments:
+    for m in memory_samples:
         waiting = (schedule.arrived < schedule.sent[m]) & (outcome.delivered >= schedule.sent[m])
         memory.append(NUMBER_BYTES * numbers[m] + int(outcome.bytes[waiting].sum(dtype=np.int64)) / n)
     seconds = None if is_derived else outcome.seconds
-    return Run(outcome, schedule.sent[schedule.message], memory, dict.fromkeys(COUNTS), seconds)
+    return RunMeasurements(outcome, schedule.sent[schedule.message], memory, dict.fromkeys(COUNTS), seconds)
 
 
-def _numbers(lists: Any, p: int, n: int) -> int:
+def _count_state_numbers(lists: Any, p: int, n: int) -> int:
     """Count the numbers in KS's or Jang's state at process `p`: its id, clock, vector, and entries with their ids."""
     turn = lists.turn[p]
     entries = int(lists.size[turn, p])

@@ -14,22 +14,22 @@ from precede.models import Model, Packet, Signal
 
 from ..simulation import Simulation
 from ..workload import Schedule
-from .costs import NUMBER_BYTES, Run, sampled
+from .costs import NUMBER_BYTES, RunMeasurements, sample_processes
 
-MOST_JUDGED = 100_000
+MAX_CHECKED_MESSAGES = 100_000
 """The most messages for which the delivery order is checked; the check needs quadratic memory."""
 
 
-def numbers_in(value: Any) -> int:
+def count_numbers(value: Any) -> int:
     """Count the numbers and other scalar values in a state, at any depth."""
     if isinstance(value, int):
         return 1
     if isinstance(value, tuple | frozenset | list | set):
-        return sum(map(numbers_in, value))
+        return sum(map(count_numbers, value))
     if isinstance(value, Mapping):
-        return numbers_in(tuple(value.items()))
+        return count_numbers(tuple(value.items()))
     if is_dataclass(value):
-        return sum(numbers_in(getattr(value, field.name)) for field in fields(value))
+        return sum(count_numbers(getattr(value, field.name)) for field in fields(value))
     return int(value is not None)
 
 
@@ -40,21 +40,26 @@ class MeasuredSimulation(Simulation):
     """
 
     def __init__(
-        self, model: Model, schedule: Schedule, channel: str, moments: list[int], on_share: Callable[[float], None]
+        self,
+        model: Model,
+        schedule: Schedule,
+        channel: str,
+        memory_samples: list[int],
+        on_progress: Callable[[float], None],
     ) -> None:
         order = "semantic" if model.semantic else "causal"
-        super().__init__(model, schedule, order if len(schedule.sent) <= MOST_JUDGED else "none", channel)
-        self.moments, self.on_share = moments[::-1], on_share
+        super().__init__(model, schedule, order if len(schedule.sent) <= MAX_CHECKED_MESSAGES else "none", channel)
+        self.memory_samples, self.on_progress = memory_samples[::-1], on_progress
         self.left_at = np.full(len(schedule.dest), -1.0)
         self.memory: list[float] = []
         self.measuring_seconds = 0.0
         self.has_estimated = False
 
-    def measured(self) -> Run:
+    def run_and_measure(self) -> RunMeasurements:
         """Run the schedule and return the measurements."""
-        outcome, violations = self.run_counting()
+        outcome, violations = self.run_with_violations()
         counts = violations._asdict() | ({"causal_order_violations": None} if self.truth == "none" else {})
-        return Run(
+        return RunMeasurements(
             outcome,
             self.left_at,
             self.memory,
@@ -66,17 +71,17 @@ class MeasuredSimulation(Simulation):
 
     def advance(self, now: float, p: int) -> None:
         """Sample the memory if a sampled message is about to be sent, then advance process `p`."""
-        if self.moments and self.queued[p - 1][-1:] == self.moments[-1:]:
+        if self.memory_samples and self.queued[p - 1][-1:] == self.memory_samples[-1:]:
             begun = time.process_time()
-            self.memory.append(self.memory_before(self.moments.pop()))
+            self.memory.append(self.measure_memory(self.memory_samples.pop()))
             self.measuring_seconds += time.process_time() - begun
-        self.on_share(len(self.order) / len(self.left_at))
+        self.on_progress(len(self.order) / len(self.left_at))
         super().advance(now, p)
 
-    def memory_before(self, m: int) -> float:
+    def measure_memory(self, m: int) -> float:
         """Return the mean bytes per process before send `m`: state, buffered copies and blocked sends."""
         n, first = self.schedule.processes, self.schedule.first
-        state = fmean(numbers_in(self.states[p]) for p in sampled(n, m))
+        state = fmean(count_numbers(self.states[p]) for p in sample_processes(n, m))
         waiting = sum(int(self.bytes[t.copy]) for transits in self.waiting for t in transits if t.copy >= 0)
         refused = sum(2 + int(first[x + 1] - first[x]) for queue in self.queued for x in queue if x != m)
         return NUMBER_BYTES * (state + refused / n) + waiting / n
@@ -89,14 +94,14 @@ class MeasuredSimulation(Simulation):
             c = self.copy_of[packet.message.sender, packet.message.number, packet.to]
             self.left_at[c] = now
             if self.bytes[c] < 0:
-                self.bytes[c] = self.estimated_bytes(packet)
+                self.bytes[c] = self.estimate_bytes(packet)
         elif self.signals[-1][3] < 0:
-            self.signals[-1] = (*self.signals[-1][:3], self.estimated_bytes(packet))
+            self.signals[-1] = (*self.signals[-1][:3], self.estimate_bytes(packet))
 
-    def estimated_bytes(self, packet: Packet | Signal) -> int:
+    def estimate_bytes(self, packet: Packet | Signal) -> int:
         """Estimate the size of a packet's control information by counting its numbers, as for a state."""
         self.has_estimated = True
-        return NUMBER_BYTES * numbers_in(packet.control)
+        return NUMBER_BYTES * count_numbers(packet.control)
 
-    def note_false_waits(self, now: float, p: int) -> None:
+    def record_false_waits(self, now: float, p: int) -> None:
         """Do nothing: a comparison does not report false (needless) waits."""

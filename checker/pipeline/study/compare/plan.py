@@ -17,19 +17,19 @@ from typing import Any, NamedTuple
 from ....errors import ModelError, PrecedeError
 from ....files import read_bytes, write_text
 from ....loading import LoadedModel
-from ....loading.digest import digest_of
-from ....loading.user_code import one_line, prints_to_stderr
+from ....loading.digest import model_digest
+from ....loading.user_code import format_exception, redirect_stdout_to_stderr
 from ....version import TOOL
 from ..purity import require_pure
 from ..statistics import Row
-from ..workload import Workload, draw
-from .costs import costs, measured_messages, moments
-from .kernel_run import is_compiled, kernel_run
+from ..workload import Workload, generate_schedule
+from .costs import choose_memory_samples, compute_metrics, measured_messages
+from .kernel_run import has_kernel, run_kernel
 from .model_run import MeasuredSimulation
-from .remaining import Remaining, Size
+from .remaining import ProgressEstimator, RunSize
 
-LARGEST_FILE = 2**16
-_drawn = lru_cache(maxsize=1)(draw)
+MAX_CACHE_FILE_BYTES = 2**16
+_cached_schedule = lru_cache(maxsize=1)(generate_schedule)
 
 
 class Task(NamedTuple):
@@ -41,18 +41,18 @@ class Task(NamedTuple):
     engine: str
 
     @property
-    def size(self) -> Size:
+    def size(self) -> RunSize:
         """The parameters that determine the duration of the run."""
         load = self.load
-        return Size(self.name, load.processes, load.delay, load.processes * (load.warmup + load.measured))
+        return RunSize(self.name, load.processes, load.delay, load.processes * (load.warmup + load.measured))
 
     @property
-    def text(self) -> str:
+    def description(self) -> str:
         """A description of the run for messages."""
         return f"{self.name}, {self.load.processes} processes, delay {self.load.delay:g} s, seed {self.load.seed}"
 
 
-def with_length(load: Workload, warmup: int | None, measured: int | None) -> Workload:
+def with_run_length(load: Workload, warmup: int | None, measured: int | None) -> Workload:
     """Return the workload with these numbers of warm-up and measured copies per process. Raises ConfigurationError.
 
     The default warm-up is 30 copies plus those of 15 mean delays. By default, 3,000 copies are measured in total, but
@@ -67,16 +67,16 @@ def with_length(load: Workload, warmup: int | None, measured: int | None) -> Wor
     )
 
 
-def tasks_of(models: dict[str, LoadedModel], loads: Sequence[Workload], seeds: int, engine: str) -> list[Task]:
+def plan_tasks(models: dict[str, LoadedModel], loads: Sequence[Workload], seeds: int, engine: str) -> list[Task]:
     """List all runs seed by seed, so that an interrupted comparison still has every point, with fewer seeds."""
     return [
         Task(name, loaded, replace(load, seed=seed),
-             "kernel" if engine == "auto" and is_compiled(loaded, load.channel) else "model")
+             "kernel" if engine == "auto" and has_kernel(loaded, load.channel) else "model")
         for seed in range(1, seeds + 1) for load in loads for name, loaded in models.items()
     ]  # fmt: skip
 
 
-def rows_of(tasks: Sequence[Task], folder: Path, on_text: Callable[[str], None]) -> Iterator[Row]:
+def run_tasks(tasks: Sequence[Task], folder: Path, on_text: Callable[[str], None]) -> Iterator[Row]:
     """Yield a result row per task: first those cached in `folder`, then the others as they finish. Raises ModelError.
 
     A user's model always runs again, because it may depend on files whose changes cannot be detected.
@@ -85,59 +85,61 @@ def rows_of(tasks: Sequence[Task], folder: Path, on_text: Callable[[str], None])
         require_pure(task.loaded, task.load)
     missing = []
     for task in tasks:
-        figures = _kept(_file_of(task, folder)) if task.loaded.built_in else None
-        if figures is None:
+        metrics = _read_cached(_cache_path(task, folder)) if task.loaded.built_in else None
+        if metrics is None:
             missing.append(task)
         else:
-            yield _row(task, figures)
-    remaining = Remaining([task.size for task in missing], on_text)
+            yield _build_row(task, metrics)
+    remaining = ProgressEstimator([task.size for task in missing], on_text)
     for number, task in enumerate(missing, len(tasks) - len(missing) + 1):
-        remaining.begin(f"run {number} of {len(tasks)}", task.text)
-        figures = measure(task, remaining.tell)
+        remaining.begin(f"run {number} of {len(tasks)}", task.description)
+        metrics = measure(task, remaining.update)
         remaining.finish()
         if task.loaded.built_in:
-            write_text(_file_of(task, folder), json.dumps({"figures": figures, "checksum": _digest(figures)}))
-        yield _row(task, figures)
+            write_text(_cache_path(task, folder), json.dumps({"figures": metrics, "checksum": _digest(metrics)}))
+        yield _build_row(task, metrics)
 
 
-def measure(task: Task, on_share: Callable[[float], None] = lambda share: None) -> dict[str, Any]:
+def measure(task: Task, on_progress: Callable[[float], None] = lambda share: None) -> dict[str, Any]:
     """Execute one run and return its metrics. Raises ModelError if the model fails."""
-    schedule = _drawn(task.load)
+    schedule = _cached_schedule(task.load)
     messages = measured_messages(schedule, task.load)
     try:
         if task.engine == "kernel":
-            run = kernel_run(task.loaded, schedule, moments(messages), on_share)
+            run = run_kernel(task.loaded, schedule, choose_memory_samples(messages), on_progress)
         else:
-            with prints_to_stderr():
+            with redirect_stdout_to_stderr():
                 model, channel = task.loaded.model, task.load.channel
-                run = MeasuredSimulation(model, schedule, channel, moments(messages), on_share).measured()
+                run = MeasuredSimulation(
+                    model, schedule, channel, choose_memory_samples(messages), on_progress
+                ).run_and_measure()
     except (PrecedeError, MemoryError):
         raise
     except (Exception, SystemExit) as error:
-        raise ModelError(f"{task.text}: the model failed with {one_line(error)}") from error
-    return costs(schedule, messages, run)
+        raise ModelError(f"{task.description}: the model failed with {format_exception(error)}") from error
+    return compute_metrics(schedule, messages, run)
 
 
-def _row(task: Task, figures: dict[str, Any]) -> Row:
+def _build_row(task: Task, metrics: dict[str, Any]) -> Row:
     where = {name: getattr(task.load, name) for name in ("processes", "delay", "seed", "warmup", "measured")}
-    return {"model": task.name, "engine": task.engine, **where, **figures}
+    return {"model": task.name, "engine": task.engine, **where, **metrics}
 
 
 def _digest(value: Any) -> str:
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:16]
 
 
-def _file_of(task: Task, folder: Path) -> Path:
-    key = _digest([TOOL, digest_of(task.loaded.model), task.engine, task.load.as_dict()])
+def _cache_path(task: Task, folder: Path) -> Path:
+    key = _digest([TOOL, model_digest(task.loaded.model), task.engine, task.load.as_dict()])
     return folder / f"{task.loaded.name}-n{task.load.processes}-{key}.json"
 
 
-def _kept(file: Path) -> dict[str, Any] | None:
+def _read_cached(file: Path) -> dict[str, Any] | None:
     """Return the metrics in a cache file, or None if it is missing or damaged."""
     try:
-        stored = json.loads(read_bytes(file, "run", LARGEST_FILE))
-        figures = dict(stored["figures"])
-        is_whole = stored["checksum"] == _digest(figures) and all(math.isfinite(x or 0) for x in figures.values())
+        stored = json.loads(read_bytes(file, "run", MAX_CACHE_FILE_BYTES))
+        metrics = dict(stored["figures"])
+        is_valid = stored["checksum"] == _digest(metrics) and all(math.isfinite(x or 0) for x in metrics.values())
     except (PrecedeError, ValueError, TypeError, KeyError, RecursionError):
         return None
-    return figures if is_whole else None
+    return metrics if is_valid else None

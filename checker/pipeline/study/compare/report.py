@@ -10,9 +10,9 @@ from typing import Any
 from rich.text import Text
 
 from ....errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, EnvironmentProblem, UsageError
-from ....files import probe, write_bytes, write_text
+from ....files import require_writable, write_bytes, write_text
 from ....formats import STUDY_COMPARISON
-from ....report import aligned
+from ....report import format_table
 from ..statistics import Row
 from ..workload import Workload
 from . import candidates, plan, summary
@@ -27,7 +27,7 @@ def prepare_folder(folder: Path) -> None:
     except OSError as error:
         raise EnvironmentProblem(f"--out {folder}: cannot be written: {error.strerror}") from None
     for name in FILES:
-        probe(folder / name, "--out")
+        require_writable(folder / name, "--out")
 
 
 class LoadComparison:
@@ -48,24 +48,24 @@ class LoadComparison:
             if loaded.model.semantic and workload["dependence"] is None:
                 hint = "give --dependence, such as 0.5"
                 raise UsageError(f"{name} orders only messages that depend on each other: {hint}")
-        workload["load"] = candidates.common_load(models, workload["load"])
-        workload["channel"] = candidates.common_channel(models, workload["channel"])
+        workload["load"] = candidates.choose_load(models, workload["load"])
+        workload["channel"] = candidates.choose_channel(models, workload["channel"])
         loads = [Workload(n, delay=mean, **workload) for n in sizes for mean in delays]
-        loads = [plan.with_length(load, warmup, measured) for load in loads]
+        loads = [plan.with_run_length(load, warmup, measured) for load in loads]
         self.names, self.header, self.workload = list(models), header, workload
-        self.columns = list(summary.COLUMNS) if verbose else summary.MAIN
-        self.tasks = plan.tasks_of(models, loads, seeds, engine)
-        self.caption = summary.caption(loads[0], seeds, header)
+        self.columns = list(summary.COLUMNS) if verbose else summary.MAIN_COLUMNS
+        self.tasks = plan.plan_tasks(models, loads, seeds, engine)
+        self.caption = summary.format_caption(loads[0], seeds, header)
         self.rows: list[Row] = []
 
     def run(self, folder: Path, on_text: Callable[[str], None]) -> None:
         """Simulate the runs that `folder` does not cache. Ctrl-C keeps the finished runs, if there are any."""
         with suppress(KeyboardInterrupt):
-            for row in plan.rows_of(self.tasks, folder / "runs", on_text):
+            for row in plan.run_tasks(self.tasks, folder / "runs", on_text):
                 self.rows.append(row)  # one by one, so that the rows so far survive Ctrl-C
         if not self.rows:
             raise KeyboardInterrupt
-        self.points = summary.points_of(self.rows, self.names, self.header)
+        self.points = summary.aggregate_points(self.rows, self.names, self.header)
         self.missing = len(self.tasks) - len(self.rows)
         if self.missing:
             done = f"{len(self.rows)} of {len(self.tasks)} runs"
@@ -77,20 +77,22 @@ class LoadComparison:
 
         for ending, content in figure_of(self.points, self.caption).items():
             write_bytes(folder / f"figure.{ending}", content)
-        write_text(folder / "table.csv", summary.as_csv(self.points))
+        write_text(folder / "table.csv", summary.format_csv(self.points))
         return [folder / name for name in FILES]
 
     @property
     def exit_code(self) -> int:
         """12 for an early or repeated delivery, 11 for a missing one, 3 if a run is missing or was cut off, else 0."""
-        early, again, never = (summary.mistakes(self.rows, name) for name in summary.WRONG)
+        early, again, never = (summary.count_violations(self.rows, name) for name in summary.VIOLATION_LABELS)
         is_short = self.missing or any(row["cut_off"] for row in self.rows)
         return VIOLATED if early or again else STUCK if never else INCOMPLETE if is_short else HOLDS
 
     def lines(self) -> list[Text | str]:
         """Return the caption, the table of means, and the remarks."""
-        cells = aligned(summary.table(self.points, self.columns), right=[0, 1, *range(3, 3 + len(self.columns))])
-        return [*self.caption, "", *cells, "", *summary.remarks(self.points)]
+        cells = format_table(
+            summary.table_rows(self.points, self.columns), right=[0, 1, *range(3, 3 + len(self.columns))]
+        )
+        return [*self.caption, "", *cells, "", *summary.format_remarks(self.points)]
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede study compare`."""

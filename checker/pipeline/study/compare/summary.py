@@ -7,10 +7,10 @@ import io
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from ....files import spreadsheet_text
+from ....files import escape_csv_formula
 from ..outcome import COUNTS
-from ..picturing import value_text
-from ..statistics import Estimate, Row, estimate
+from ..picturing import format_estimate
+from ..statistics import Estimate, Row, estimate_mean
 from ..workload import Workload
 
 COLUMNS = {
@@ -22,10 +22,10 @@ COLUMNS = {
     "processor_seconds": ("processor, us", 1e6),
 }
 """The heading of each metric, and the factor that converts it to the unit of the heading."""
-MAIN = ("bytes", "packets", "latency", "memory")
-GROWING = 1.1
+MAIN_COLUMNS = ("bytes", "packets", "latency", "memory")
+GROWTH_THRESHOLD = 1.1
 """A point is not in a steady state if, with every seed, bytes or latency grew by this factor while measured."""
-WRONG = dict(zip(COUNTS, ("delivered too early", "delivered again", "never delivered"), strict=True))
+VIOLATION_LABELS = dict(zip(COUNTS, ("delivered too early", "delivered again", "never delivered"), strict=True))
 
 
 class Point(NamedTuple):
@@ -40,20 +40,20 @@ class Point(NamedTuple):
     @property
     def is_growing(self) -> bool:
         """Whether the metrics were still rising, so that a longer run would give larger values."""
-        return all((run["growth"] or 0) > GROWING for run in self.runs)
+        return all((run["growth"] or 0) > GROWTH_THRESHOLD for run in self.runs)
 
     @property
-    def is_wrong(self) -> bool:
+    def has_violations(self) -> bool:
         """Whether any run delivered a copy too early, twice or never."""
-        return any(mistakes(self.runs, name) for name in COUNTS)
+        return any(count_violations(self.runs, name) for name in COUNTS)
 
 
-def mistakes(runs: Sequence[Row], name: str) -> int:
+def count_violations(runs: Sequence[Row], name: str) -> int:
     """Sum one of `VIOLATION_COUNTS` over the runs. Undelivered copies of a run that was cut off do not count."""
     return sum(run[name] or 0 for run in runs if not (name == "never_delivered" and run["cut_off"]))
 
 
-def points_of(rows: Sequence[Row], models: Sequence[str], header: int) -> list[Point]:
+def aggregate_points(rows: Sequence[Row], models: Sequence[str], header: int) -> list[Point]:
     """Group the rows by delay, processes and model, in the units of `COLUMNS`. Add `header` bytes to each packet."""
     grouped: dict[tuple[float, int, int], list[Row]] = {}
     for row in rows:
@@ -62,14 +62,14 @@ def points_of(rows: Sequence[Row], models: Sequence[str], header: int) -> list[P
             row | {"bytes": size}
         )
     points = []
-    for (delay, processes, place), runs in sorted(grouped.items()):
+    for (delay, processes, index), runs in sorted(grouped.items()):
         measured = [name for name in COLUMNS if all(run[name] is not None for run in runs)]
-        means = {name: estimate(run[name] * COLUMNS[name][1] for run in runs) for name in measured}
-        points.append(Point(models[place], processes, delay, runs, means))
+        means = {name: estimate_mean(run[name] * COLUMNS[name][1] for run in runs) for name in measured}
+        points.append(Point(models[index], processes, delay, runs, means))
     return points
 
 
-def caption(load: Workload, seeds: int, header: int) -> list[str]:
+def format_caption(load: Workload, seeds: int, header: int) -> list[str]:
     """Return lines that describe the simulated workload and explain the metrics."""
     share = "" if load.dependence is None else f"; a share of {load.dependence:g} depends on the event before"
     headers = f"{header} bytes of header for each packet" if header else "no headers (--header)"
@@ -83,50 +83,54 @@ def caption(load: Workload, seeds: int, header: int) -> list[str]:
     ]
 
 
-def table(points: Sequence[Point], columns: Sequence[str]) -> list[list[str]]:
+def table_rows(points: Sequence[Point], columns: Sequence[str]) -> list[list[str]]:
     """Return the cells of the summary table. The first row holds the headings."""
     cells = [["delay, s", "n", "model", *(COLUMNS[name][0] for name in columns), ""]]
     for point in points:
-        values = [value_text(point.means[name]) if name in point.means else "not measured" for name in columns]
-        marks = ["violated"] * point.is_wrong + ["growing"] * point.is_growing
+        values = [format_estimate(point.means[name]) if name in point.means else "not measured" for name in columns]
+        marks = ["violated"] * point.has_violations + ["growing"] * point.is_growing
         marks += ["compiled"] * ("processor_seconds" in columns and point.runs[0]["engine"] == "kernel")
         cells.append([f"{point.delay:g}", str(point.processes), point.model, *values, ", ".join(marks)])
     return cells
 
 
-def remarks(points: Sequence[Point]) -> list[str]:
+def format_remarks(points: Sequence[Point]) -> list[str]:
     """Return lines on the models' violations, and on why any metrics are missing or provisional."""
-    said = []
+    lines = []
     for model in dict.fromkeys(point.model for point in points):
         runs = [run for point in points if point.model == model for run in point.runs]
-        if wrong := [f"{count:,} were {words}" for name, words in WRONG.items() if (count := mistakes(runs, name))]:
+        if wrong := [
+            f"{count:,} were {words}"
+            for name, words in VIOLATION_LABELS.items()
+            if (count := count_violations(runs, name))
+        ]:
             copies = sum(run["copies"] for run in runs)
-            said.append(f"violated: {model}: of {copies:,} copies, {' and '.join(wrong)}. Try `precede check` on it.")
+            lines.append(f"violated: {model}: of {copies:,} copies, {' and '.join(wrong)}. Try `precede check` on it.")
         if any(run["cut_off"] for run in runs):
-            said.append(f"incomplete: {model} sent so many packets that a run was cut off.")
+            lines.append(f"incomplete: {model} sent so many packets that a run was cut off.")
         if any(run["bytes_estimated"] for run in runs):
-            said.append(f"{model} lacks control_bytes or signal_bytes, so each number in a packet counts as 4 bytes.")
+            lines.append(f"{model} lacks control_bytes or signal_bytes, so each number in a packet counts as 4 bytes.")
         if any(run["engine"] == "model" and run[COUNTS[0]] is None for run in runs):
-            said.append(f"{model}: a run was too long for its order of deliveries to be judged.")
+            lines.append(f"{model}: a run was too long for its order of deliveries to be judged.")
     if any(point.is_growing for point in points):
-        said.append(
+        lines.append(
             "growing: bytes or latency rose by over a tenth during the measurement. If a longer --warmup raises them "
             "again, the algorithm cannot keep up with this load."
         )
-    return said
+    return lines
 
 
-def as_csv(points: Sequence[Point]) -> str:
+def format_csv(points: Sequence[Point]) -> str:
     """Return CSV with one row per metric and point. `low` and `high` bound the interval (empty for one seed)."""
     text = io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
     writer.writerow(["delay", "processes", "model", "figure", "mean", "low", "high", "seeds", "growing", "violated"])
     for point in points:
-        model = spreadsheet_text(point.model)
+        model = escape_csv_formula(point.model)
         for name, mean in point.means.items():
             bounds = [f"{x:.6g}" if mean.seeds > 1 else "" for x in (mean.low, mean.high)]
             where = [f"{point.delay:g}", point.processes, model, COLUMNS[name][0]]
             writer.writerow(
-                [*where, f"{mean.mean:.6g}", *bounds, mean.seeds, int(point.is_growing), int(point.is_wrong)]
+                [*where, f"{mean.mean:.6g}", *bounds, mean.seeds, int(point.is_growing), int(point.has_violations)]
             )
     return text.getvalue()
